@@ -7,6 +7,9 @@
 //	locker := redlatch.New(goredis.NewPool(client))
 //	err := locker.Do(ctx, "nightly-report", writeReport)
 //
+// A lock's name is its key in Redis, so the name must differ from the keys of your data. Protect the key "cart:7" with a
+// lock such as "lock:cart:7", or use [WithPrefix].
+//
 // With the options [WithNoWait] and [WithMinHold], Do runs a job once per period, even if every replica of a service
 // starts the job. [Locker.Lead] elects a leader. Use [Locker.Hold] if one function acquires the lock and another
 // function releases it. Use a [Mutex] to acquire, extend and release a lock step by step.

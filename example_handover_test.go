@@ -12,7 +12,7 @@ import (
 
 // acceptUpload returns the value that the worker needs to take the lock over.
 func acceptUpload(ctx context.Context, locker *redlatch.Locker) (string, error) {
-	held, err := locker.Hold(ctx, "upload:7", redlatch.WithExpiry(time.Minute)) // the worker must begin within a minute
+	held, err := locker.Hold(ctx, "lock:upload:7", redlatch.WithExpiry(time.Minute)) // the worker must begin within a minute
 	if err != nil {
 		return "", err
 	}
@@ -21,7 +21,7 @@ func acceptUpload(ctx context.Context, locker *redlatch.Locker) (string, error) 
 }
 
 func convertUpload(ctx context.Context, locker *redlatch.Locker, value string) error {
-	return locker.Do(ctx, "upload:7", func(ctx context.Context) error {
+	return locker.Do(ctx, "lock:upload:7", func(ctx context.Context) error {
 		fmt.Println("no other client has held the lock in between")
 		return nil
 	}, redlatch.WithValue(value))

@@ -33,7 +33,7 @@ func ExampleWithPermits() {
 
 // Any number of processes read the catalog at the same time, but never while another process writes it.
 func readCatalog(ctx context.Context, locker *redlatch.Locker) error {
-	return locker.Do(ctx, "catalog", func(ctx context.Context) error {
+	return locker.Do(ctx, "lock:catalog", func(ctx context.Context) error {
 		fmt.Println("reading; writers wait")
 		return nil
 	}, redlatch.WithShared())
@@ -42,7 +42,7 @@ func readCatalog(ctx context.Context, locker *redlatch.Locker) error {
 func ExampleWithShared() {
 	ctx, locker := context.Background(), redlatch.New(memory.New())
 
-	other, err := locker.Hold(ctx, "catalog", redlatch.WithShared())
+	other, err := locker.Hold(ctx, "lock:catalog", redlatch.WithShared())
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -50,16 +50,16 @@ func ExampleWithShared() {
 	if err := readCatalog(ctx, locker); err != nil { // does not wait for the other reader
 		log.Fatal(err)
 	}
-	_, err = locker.Hold(ctx, "catalog", redlatch.WithNoWait()) // a writer
+	_, err = locker.Hold(ctx, "lock:catalog", redlatch.WithNoWait()) // a writer
 	fmt.Println(err)
 	// Output:
 	// reading; writers wait
-	// redlatch: lock "catalog": another client holds the lock: readers
+	// redlatch: lock "lock:catalog": another client holds the lock: readers
 }
 
 // Transfers in opposite directions cannot deadlock.
 func transfer(ctx context.Context, locker *redlatch.Locker, from, to string) error {
-	return locker.DoAll(ctx, []string{from, to}, func(ctx context.Context) error {
+	return locker.DoAll(ctx, []string{"lock:" + from, "lock:" + to}, func(ctx context.Context) error {
 		fmt.Println("holding", from, "and", to)
 		return nil
 	})
@@ -77,17 +77,17 @@ func ExampleLocker_DoAll() {
 func ExampleLocker_HoldAll() {
 	ctx, locker := context.Background(), redlatch.New(memory.New())
 
-	held, err := locker.HoldAll(ctx, []string{"account:7", "account:3"}, redlatch.WithFence())
+	held, err := locker.HoldAll(ctx, []string{"lock:account:7", "lock:account:3"}, redlatch.WithFence())
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer held.Release()
-	for _, name := range []string{"account:7", "account:9"} {
+	for _, name := range []string{"lock:account:7", "lock:account:9"} {
 		fmt.Println(name, "has a fencing token:", redlatch.FenceOf(held.Context(), name) > 0)
 	}
 	// Output:
-	// account:7 has a fencing token: true
-	// account:9 has a fencing token: false
+	// lock:account:7 has a fencing token: true
+	// lock:account:9 has a fencing token: false
 }
 
 func ExampleWithPrefix() {

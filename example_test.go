@@ -91,7 +91,7 @@ var errBusy = errors.New("another order is being processed")
 
 func checkOut(ctx context.Context, locker *redlatch.Locker, placeOrder func(context.Context) error) error {
 	acquired := false // placeOrder can return the ErrTaken of another lock
-	err := locker.Do(ctx, "cart:7", func(ctx context.Context) error {
+	err := locker.Do(ctx, "lock:cart:7", func(ctx context.Context) error {
 		acquired = true
 		return placeOrder(ctx)
 	}, redlatch.WithMaxWait(5*time.Second))
@@ -243,7 +243,7 @@ func ExampleWithMinHold() {
 // One function can acquire a lock with Hold, and another function can release it.
 func ExampleLocker_Hold() {
 	locker := redlatch.New(memory.New())
-	held, err := locker.Hold(context.Background(), "repo:42")
+	held, err := locker.Hold(context.Background(), "lock:repo:42")
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -425,7 +425,7 @@ func ExampleLocker_List() {
 	ctx := context.Background()
 	locker := redlatch.New(memory.New()).With(redlatch.WithOwner("worker-1"))
 
-	for _, name := range []string{"export:7", "export:3", "backup"} {
+	for _, name := range []string{"lock:export:7", "lock:export:3", "backup"} {
 		held, err := locker.Hold(ctx, name)
 		if err != nil {
 			log.Fatal(err)
@@ -433,13 +433,13 @@ func ExampleLocker_List() {
 		defer held.Release()
 	}
 
-	for status, err := range locker.List(ctx, "export:") {
+	for status, err := range locker.List(ctx, "lock:export:") {
 		if err != nil {
 			log.Fatal(err)
 		}
 		fmt.Println(status.Name, status.State, status.Owner)
 	}
 	// Output:
-	// export:3 held worker-1
-	// export:7 held worker-1
+	// lock:export:3 held worker-1
+	// lock:export:7 held worker-1
 }

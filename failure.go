@@ -35,6 +35,8 @@ var reasonErrors = map[lease.Reason]error{
 	lease.TooLate:      errTooLate,
 	lease.Expired:      dropin.ErrExpired,
 	lease.NotRaised:    errors.New("no quorum has confirmed the fencing token"),
+	lease.NeverExpires: errors.New("its key never expires (if the key holds your data, use another name for the lock)"),
+	lease.OtherType:    errors.New("its key holds other data (use another name for the lock)"),
 	lease.Superseded:   errors.New("the same Mutex has acquired the lock again"),
 	lease.Abandoned:    errors.New("its Held was garbage collected, which stopped the renewals (keep the Held, and not only its context, until you call Release)"),
 }

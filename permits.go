@@ -16,7 +16,7 @@ import (
 // free permits.
 //
 // Several permits cannot be used with [Locker.DoAll], [Locker.HoldAll], [WithValue], [WithPolling] or [Held.Detach], or with
-// a limited number of tries or a retry delay. Such calls return [ErrConfig].
+// a limited number of tries or a retry delay. Such calls return [ErrConfig], and so does a mutex of package redsync.
 //
 // For each name, at most k goroutines of a Locker wait at the servers, and they use at most three quarters of a small
 // connection pool. The order is looser if clients poll, or if a round trip takes 100 ms or more.
@@ -53,8 +53,10 @@ func (m *Mutex) checkPermits() error {
 		return nil
 	case m.terms.Permits < 1 || m.terms.Permits > pool.MaxPermits:
 		return badConfig("the number of permits is %d: it must be from 1 to %d", m.terms.Permits, pool.MaxPermits)
+	case m.terms.CountsTries() && m.terms.IsDropIn():
+		return badConfig("WithPermits does not work with a mutex of package redsync: pass the option to Do or NewMutex of the Locker that Redsync.Redlatch() returns")
 	case m.terms.CountsTries():
-		return errPermitTries
+		return badConfig("WithPermits does not support a number of tries or a retry delay: leave them out, and limit the wait with WithMaxWait")
 	case m.terms.Polling.Enabled:
 		return badConfig("WithPermits cannot be combined with WithPolling: leave out one of them")
 	}
@@ -64,15 +66,13 @@ func (m *Mutex) checkPermits() error {
 	return nil
 }
 
-var errPermitTries = badConfig("WithPermits does not support a number of tries or a retry delay: use Lock or Locker.Do, and limit the wait with WithMaxWait")
-
 // beginSeeking returns an error unless a call with so many tries may acquire a permit.
 func (m *Mutex) beginSeeking(tries int) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
 	case tries != 1 && tries != math.MaxInt:
-		return errPermitTries
+		return badConfig("WithPermits does not support a number of tries or a retry delay: use Lock or Locker.Do, and limit the wait with WithMaxWait")
 	case m.seeking || m.latest != nil && m.latest.Lease.Holds(): // Unlock and Extend would not know which permit to use
 		return badConfig("this Mutex already holds or waits for a permit: use one Mutex for each permit")
 	}

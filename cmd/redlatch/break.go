@@ -120,7 +120,7 @@ func (f *breakFlags) run(cmd *cobra.Command, name string) error {
 	case lock.Owner == "" && (f.now || lock.TTL == status.NoExpiry):
 		err = errors.New("the key has an empty value, so break cannot tell its holder from the next one: delete it with DEL")
 	case lock.TTL == status.NoExpiry && !f.now:
-		err = errors.New("the lock never expires: check that its holder has stopped, and use --now")
+		err = errors.New("the lock never expires: check that the key is not your data and that its holder has stopped, and use --now")
 	default:
 		if err := f.confirm(cmd, lock); err != nil {
 			return err

@@ -159,7 +159,11 @@ func (k *Lock) refusal(ctx context.Context, t *round.Tally) *Failure {
 	case k.Nodes.Permanent(t):
 		reason = Hopeless
 	}
-	return failedVote(ctx, t, reason).of(pool.Acquire)
+	f := failedVote(ctx, t, reason).of(pool.Acquire)
+	if k.blockedForever(t) {
+		f.Detail = NeverExpires
+	}
+	return f
 }
 
 // WaitForRest briefly waits for the nodes that have not answered a failed try, and adds their answers to o.

@@ -62,6 +62,9 @@ const (
 	Abandoned  // the holder was garbage collected
 	AllPermits // all Count permits are taken
 	Backlog    // Count renewals wait for connections
+
+	NeverExpires // the key has no time to live
+	OtherType    // the key is not a string
 )
 
 // Has reports whether f or an earlier failure has one of the given reasons. f may be nil.

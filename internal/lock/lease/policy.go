@@ -63,6 +63,9 @@ func (s *Settings) CountsTries() bool {
 // ResolvesSplitVotes reports whether a call with a single try may ask again after a split vote.
 func (s *Settings) ResolvesSplitVotes() bool { return s.Redsync.Tries == 0 || s.Deprecated.Tries }
 
+// IsDropIn reports whether the settings belong to a mutex of package redsync.
+func (s *Settings) IsDropIn() bool { return s.Redsync.Shares }
+
 // YieldsToPollers reports whether calls leave a busy lock free from time to time, for clients that only poll.
 func (s *Settings) YieldsToPollers() bool { return s.Redsync.Shares }
 

@@ -65,11 +65,22 @@ func (c *call) queueUp(ctx context.Context, s Settings, first *lease.Outcome) *l
 	default:
 		k.resolve(ctx)
 	}
-	w.reportWait(ctx)
+	w.beginWait()
+	if !k.learnsReasonNext() {
+		w.sendReport(ctx)
+	}
 	if !w.tries.isLast() {
 		w.nextTry(false) // the first retry delay includes the time to join the queues
 	}
-	return w.run(ctx)
+	failure := w.run(ctx)
+	w.sendReport(ctx) // in case the call has ended before its next request
+	return failure
+}
+
+// learnsReasonNext reports whether a plain SET has found a key, and a request follows at once that tells whether the key ever
+// expires. A call without a time limit never returns an error, so only the report of its wait can name that reason.
+func (k *queued) learnsReasonNext() bool {
+	return k.failure.Has(lease.Taken) && k.last.Answers == nil && k.seating.seated()
 }
 
 // adopt records the outcome of a failed try that has not used the wait queues.

@@ -52,6 +52,8 @@ type waiter struct {
 	failure *lease.Failure // why the latest try has failed
 	won     bool
 
+	owesReport bool // the call waits, but the observer does not know that yet
+
 	inbox
 	timer *time.Timer
 }
@@ -81,6 +83,7 @@ func (w *waiter) attempt(ctx context.Context) (done bool, failure *lease.Failure
 	if failure := w.kind.ask(ctx); failure != nil {
 		return true, failure
 	}
+	w.sendReport(ctx) // before try, so that finish releases the keys if a hook panics
 	done, failure = w.kind.try(ctx)
 	if done {
 		w.won = failure == nil
@@ -237,11 +240,25 @@ func (w *waiter) finish(ctx context.Context) {
 
 // reportWait tells the observer that the call waits, but only once.
 func (w *waiter) reportWait(ctx context.Context) {
+	w.beginWait()
+	w.sendReport(ctx)
+}
+
+// beginWait records that the call waits, but only once.
+func (w *waiter) beginWait() {
 	if !w.waited {
 		w.waited = true
+		w.owesReport = true
 		w.line.observations().open(w.Name) // for Line.finished; the queues of readers and permits have other names
 		w.line.recordWait(w.queueName(), true)
-		w.lock.Observer.Waiting(ctx, w.failure)
+	}
+}
+
+// sendReport tells the observer about the wait that beginWait has recorded, unless the observer already knows.
+func (w *waiter) sendReport(ctx context.Context) {
+	if w.owesReport {
+		w.owesReport = false
+		w.lock.Observer.Waiting(ctx, w.failure.ExplainedBy(w.last.Failure))
 	}
 }
 

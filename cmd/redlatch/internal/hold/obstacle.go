@@ -25,7 +25,7 @@ func (w *waiter) obstacle(l status.Lock) string {
 	}
 	switch {
 	case w.blocks(endless|w.failing()) && !w.noQuorum():
-		return "its key never expires: see redlatch status, and remove a stale key with redlatch break --now"
+		return "its key never expires: if the key holds your data, use another name for the lock; otherwise see redlatch status, and remove a stale key with redlatch break --now"
 	case l.Verdict != status.Held:
 	case w.Shared && l.Shared() && !behindWriter(l.Queue): // this reader can join the others
 	case w.startedBy(l.Owner), slices.ContainsFunc(l.ReaderValues, w.startedBy):

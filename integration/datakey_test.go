@@ -1,0 +1,36 @@
+package integration
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/servers"
+)
+
+// If a lock has the name of a string without a time to live, each call says so, and leaves the data alone.
+func TestLockNamedLikeData(t *testing.T) {
+	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+		all(t, nodes, command("SET", "cart:7", "three apples"))
+		ctx := t.Context()
+		l := locker(t, nodes).With(longTimeout, redlatch.WithMaxWait(50*time.Millisecond))
+		work := func(context.Context) error { return nil }
+		for call, err := range map[string]error{
+			"Lock":    l.NewMutex("cart:7").Lock(ctx),
+			"TryLock": l.NewMutex("cart:7").TryLock(ctx),
+			"Lead":    l.Lead(ctx, "cart:7", work),
+			"DoAll":   l.DoAll(ctx, []string{"cart:6", "cart:7"}, work),
+			"reader":  l.Do(ctx, "cart:7", work, redlatch.WithShared()),
+			"token":   l.Do(ctx, "cart:7", work, redlatch.WithFence()),
+			"polling": l.Do(ctx, "cart:7", work, redlatch.WithPolling(10*time.Millisecond)),
+		} {
+			if !errors.Is(err, redlatch.ErrTaken) || !strings.Contains(err.Error(), "its key never expires") {
+				t.Errorf("%s: got %v, want ErrTaken for a key that never expires", call, err)
+			}
+		}
+		held(t, nodes, "cart:7", "three apples")
+	})
+}

@@ -1,0 +1,155 @@
+package behavior_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/memory"
+)
+
+const cartKey = "cart:7"
+
+// A cartNode has a key with the name cartKey. As in Redis, only a script learns more than that the key exists.
+type cartNode struct {
+	*memory.Node
+	ttl time.Duration
+	err error
+}
+
+func (n cartNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	switch {
+	case req.Name != cartKey || req.Op != pool.Acquire:
+		return n.Node.Ask(ctx, req)
+	case !req.Explain && !req.Wait:
+		return pool.Answer{State: pool.Other}, nil
+	case n.err != nil:
+		return pool.Answer{}, n.err
+	}
+	return pool.Answer{State: pool.Other, TTL: n.ttl, Owner: "three apples"}, nil
+}
+
+// cartLocker returns a Locker with one node for each of the given times to live.
+func cartLocker(ttls ...time.Duration) *redlatch.Locker {
+	var nodes []pool.Pool
+	for _, ttl := range ttls {
+		nodes = append(nodes, cartNode{Node: memory.New(), ttl: ttl})
+	}
+	return redlatch.New(nodes...)
+}
+
+// waitForCart returns the error of a call that has a deadline, and the errors of its Waiting events.
+func waitForCart(l *redlatch.Locker, options ...redlatch.Option) (waiting []error, err error) {
+	defer time.Sleep(time.Hour) // lets the subscriptions end
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second+time.Microsecond)
+	defer cancel()
+	l = l.With(redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
+		if e.Kind == redlatch.Waiting {
+			waiting = append(waiting, e.Err)
+		}
+	}))
+	_, err = l.Hold(ctx, cartKey, options...)
+	return waiting, err
+}
+
+func wantCartTaken(t *testing.T, err error, cause string, named bool) {
+	t.Helper()
+	text := fmt.Sprint(err)
+	if !errors.Is(err, redlatch.ErrTaken) || errors.Is(err, redlatch.ErrNoQuorum) || strings.Contains(text, "apples") {
+		t.Errorf("got %v, want only ErrTaken, and no data", err)
+	}
+	if strings.Contains(text, cause) != named {
+		t.Errorf("got %v, want %q in it: %t", err, cause, named)
+	}
+}
+
+func TestKeyThatNeverExpiresIsNamed(t *testing.T) {
+	const never = pool.NoExpiry
+	polling := redlatch.WithPolling(150 * time.Millisecond)
+	for _, nodes := range []struct {
+		ttls  []time.Duration
+		named bool
+	}{
+		{[]time.Duration{never}, true},
+		{[]time.Duration{never, never, never}, true},
+		{[]time.Duration{time.Hour}, false},
+		{[]time.Duration{never, time.Hour, time.Hour}, false}, // the holder's release frees a quorum
+	} {
+		for name, call := range map[string]struct {
+			options []redlatch.Option
+			queues  bool
+		}{
+			"deadline":             {nil, true},
+			"maximum wait":         {[]redlatch.Option{redlatch.WithMaxWait(time.Second)}, true},
+			"reader":               {[]redlatch.Option{redlatch.WithShared()}, true},
+			"no wait":              {[]redlatch.Option{redlatch.WithNoWait()}, false},
+			"polling":              {[]redlatch.Option{polling}, false},
+			"polling with a limit": {[]redlatch.Option{polling, redlatch.WithMaxWait(time.Second)}, false},
+		} {
+			t.Run(fmt.Sprint(name, nodes.ttls), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					waiting, err := waitForCart(cartLocker(nodes.ttls...), call.options...)
+					wantCartTaken(t, err, "never expires", nodes.named)
+					if call.queues {
+						wantCartTaken(t, errors.Join(waiting...), "never expires", nodes.named)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestKeyOfAnotherTypeIsNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hash := &pool.ServerError{Message: "WRONGTYPE Operation against a key holding the wrong kind of value"}
+		l := redlatch.New(cartNode{Node: memory.New(), err: hash})
+		waiting, _ := waitForCart(l)
+		wantCartTaken(t, errors.Join(waiting...), "other data", true)
+		_, err := waitForCart(l, redlatch.WithPolling(150*time.Millisecond))
+		wantCartTaken(t, err, "other data", true)
+	})
+}
+
+// A brieflyTakenNode refuses only the plain SET with which a call begins.
+type brieflyTakenNode struct {
+	*memory.Node
+	afterRefusal func()
+}
+
+func (n *brieflyTakenNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	if req.Op != pool.Acquire || req.Wait {
+		return n.Node.Ask(ctx, req)
+	}
+	n.afterRefusal()
+	return pool.Answer{State: pool.Other}, nil
+}
+
+// The Waiting event waits for the answer to the second request. It also comes if that request wins, or is never sent.
+func TestShortestWaitIsReported(t *testing.T) {
+	for _, end := range []redlatch.EventKind{redlatch.Acquired, redlatch.AcquireFailed} {
+		synctest.Test(t, func(t *testing.T) {
+			defer time.Sleep(time.Hour) // lets the subscription end
+			node := &brieflyTakenNode{Node: memory.New()}
+			l := redlatch.New(node)
+			node.afterRefusal = func() {
+				if end == redlatch.AcquireFailed {
+					go l.Close(t.Context())
+					synctest.Wait()
+				}
+			}
+			var got []redlatch.EventKind
+			hook := func(_ context.Context, e redlatch.Event) { got = append(got, e.Kind) }
+			l.NewMutex(cartKey, redlatch.WithHooks(hook)).Lock(t.Context())
+			if want := []redlatch.EventKind{redlatch.Waiting, end}; !slices.Equal(got, want) {
+				t.Errorf("got the events %v, want %v", got, want)
+			}
+		})
+	}
+}
