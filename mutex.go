@@ -14,6 +14,7 @@ import (
 
 // A Mutex is a distributed lock with methods to acquire, extend and release it. [Locker.NewMutex] returns a Mutex that
 // is not renewed in the background. If possible, use [Locker.Do] or [Locker.Hold] instead, which renew the lock.
+// A Mutex ignores [WithMinHold], [WithMaxHold] and [WithGrace].
 //
 // A Mutex is safe for concurrent use. If several goroutines share a Mutex, only one of them can hold the lock at a
 // time. Unlock and Extend apply to the most recent acquisition, whichever goroutine made it. A goroutine whose lock has

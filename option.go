@@ -25,6 +25,8 @@ const (
 // An Option changes a setting of a lock. Pass it to the method that acquires the lock, or to [Locker.NewMutex]. To use
 // an Option for all locks of a Locker, pass it to [Locker.With]. If the same setting is given twice, the later one
 // applies.
+//
+// Some calls ignore or reject some options. "Options and calls" in docs/reference.md has a table.
 type Option func(*Mutex)
 
 type settings struct {
@@ -64,12 +66,14 @@ var defaultValues = sync.OnceValue(func() *owner.Source { return owner.NewSource
 func WithExpiry(expiry time.Duration) Option { return func(m *Mutex) { m.terms.Expiry = expiry } }
 
 // WithNoWait makes the call fail at once with [ErrTaken] if another client holds the lock. The call still waits for a
-// slow server: see [WithNodeTimeout].
+// slow server: see [WithNodeTimeout]. While too few servers answer, [Locker.Lead] keeps trying.
 func WithNoWait() Option { return WithMaxWait(0) }
 
 // WithMaxWait limits how long a call waits for the lock. After the duration d, the call asks the servers one last time.
 // If another client still holds the lock, the call fails with [ErrTaken]. By default, a call waits until its context
-// ends. If d is 0, the call does not wait.
+// ends. If d is 0, the call does not wait. TryLock ignores the option, and [Locker.Lead] keeps trying while too few servers
+// answer. A mutex of package redsync, the drop-in, still gives up after its 32 tries, which take about 5 s. For a longer
+// wait, also raise its WithTries.
 func WithMaxWait(d time.Duration) Option {
 	return func(m *Mutex) { m.maxWait = d }
 }
@@ -78,7 +82,7 @@ func WithMaxWait(d time.Duration) Option {
 // helper key for its wait, and subscribes to no channel. Each pause is random, from a third to five thirds of the interval,
 // so 150 ms gives the timing of redsync. A poll is usually one command on each server. A retry delay takes precedence over
 // the interval. The drop-in still gives up after 32 tries by default, so a short interval shortens its wait. [Locker.Lead] also
-// pauses after it has lost the lock.
+// pauses after it has lost the lock. TryLock never waits, and ignores the option.
 //
 // Such a call keeps no order, and can starve beside queued clients on a saturated lock, so give the option to all clients of
 // such a lock. Each waiting goroutine polls on its own, and a released lock stays free until the next poll. A release still
@@ -91,7 +95,9 @@ func WithPolling(interval time.Duration) Option {
 }
 
 // WithMinHold makes the servers keep the lock for at least the duration d after it was acquired, even if the work takes
-// less time. Use it together with [WithNoWait] if several replicas of a service start the same job periodically. Only
+// less time. A [Mutex] and the drop-in (package redsync) ignore the option: their Unlock releases the lock at once.
+//
+// Use the option together with [WithNoWait] if several replicas of a service start the same job periodically. Only
 // one replica then does the work in each period, even if the clocks of the replicas differ. Half the period is a good
 // choice for d. If the replicas start the job up to s seconds apart, d must be longer than s seconds, and shorter than
 // the period minus s seconds.
@@ -110,13 +116,15 @@ func WithMinHold(d time.Duration) Option { return func(m *Mutex) { m.minHold = d
 
 // WithMaxHold limits how long [Locker.Do], [Locker.Lead] and [Locker.Hold] renew a lock. After the duration d, the
 // context of the function or of the [Held] is cancelled with the cause [ErrMaxHold], and the lock is no longer renewed.
-// The default, 0, means no limit.
+// The default, 0, means no limit. A [Mutex] and the drop-in (package redsync) ignore the option: their Extend keeps
+// working after the duration d.
 func WithMaxHold(d time.Duration) Option { return func(m *Mutex) { m.maxHold = d } }
 
 // WithGrace gives a function time to stop before its lock expires. If the lock cannot be renewed, the function's
 // context is cancelled with the cause [ErrLost] when only the duration d is left before the lock expires
 // ([Mutex.Until]). From then on, the lock counts as lost. The default, 0, suits a function that stops at once. If d
-// leaves too little time to renew the lock and to retry once, calls return [ErrConfig].
+// leaves too little time to renew the lock and to retry once, calls return [ErrConfig]. A [Mutex] and the drop-in
+// (package redsync) ignore a valid grace period, because they have no context to cancel.
 func WithGrace(d time.Duration) Option { return func(m *Mutex) { m.terms.Grace = d } }
 
 // WithFence gives each holder a fencing token: a number that is greater than the tokens of all earlier holders. The
@@ -182,7 +190,7 @@ func WithRestartGuard(d time.Duration) Option { return func(m *Mutex) { m.terms.
 
 // WithOwner sets the name of the lock's holder. The errors of other clients, [Locker.Status], [Locker.List] and the
 // command show this name. The default consists of the host name and the process id. If text is empty, the holder has no
-// name.
+// name. With WithGenValueFunc, the option is ignored.
 //
 // The name is part of the lock's value, so every client that may read the key sees it. Put no secret in the name.
 func WithOwner(text string) Option {
@@ -222,7 +230,8 @@ func WithDriftFactor(factor float64) Option { return func(m *Mutex) { m.terms.Dr
 // WithValue takes over a lock that another client has acquired, for example in another process. Pass the result of
 // [Held.Detach], or the [Mutex.Value] of a Mutex that is no longer used. Give the value to only one client, because each
 // client that uses it counts as the holder. The empty value means no lock. Both clients must use the same servers, so a
-// takeover does not work between the stages of a move to other servers.
+// takeover does not work between the stages of a move to other servers. Lock and TryLock of a [Mutex] and of the drop-in
+// ignore the value, which only their Extend and Unlock use.
 //
 // [Locker.Do], [Locker.Lead] and [Locker.Hold] extend the lock at once, and then renew it. If the lock has expired or
 // was released, Do and Hold return [ErrLost]. If too few servers answer, they retry for one expiry at most. With

@@ -25,7 +25,11 @@ type OptionFunc func(*Mutex)
 func (f OptionFunc) Apply(mutex *Mutex) { f(mutex) }
 
 // WithRedlatch converts an option of package redlatch to an Option of this package. Use it for settings that redsync
-// does not have.
+// does not have. A Mutex ignores [redlatch.WithMinHold], [redlatch.WithMaxHold] and [redlatch.WithGrace].
+// [redlatch.WithMaxWait] can only shorten the wait, because Lock still fails after 32 tries, or those of [WithTries].
+//
+// A Mutex rejects [redlatch.WithPermits], [redlatch.WithShared] and [redlatch.WithStartDelay]. All these options work with
+// Do of [Redsync.Redlatch]. "Options and calls" in docs/reference.md has a table.
 func WithRedlatch(option redlatch.Option) Option {
 	return OptionFunc(func(m *Mutex) {
 		if option == nil {
@@ -57,7 +61,7 @@ func WithTries(tries int) Option {
 var errNoTries = fmt.Errorf("%w: %w: the number of tries must be at least 1", ErrFailed, redlatch.ErrConfig)
 
 // WithRetryDelay sets how long Lock waits between two tries. The default is a random time from 50 to 250 ms. If the nodes
-// notify a waiting call of a release, the call acquires the lock without this delay.
+// notify a waiting call of a release, the call acquires the lock without this delay. TryLock ignores this option.
 //
 // A release by DEL or by the original redsync notifies no call. After two such releases in a row, the waiting calls of a
 // process also poll between their tries for a minute, and can acquire the lock more often than other processes. These polls
@@ -70,7 +74,7 @@ func WithRetryDelay(delay time.Duration) Option {
 }
 
 // WithRetryDelayFunc sets a function that returns how long Lock waits before the next try. If the function is nil, Lock
-// uses the default delays.
+// uses the default delays. TryLock ignores this option.
 func WithRetryDelayFunc(delayFunc DelayFunc) Option {
 	return OptionFunc(func(m *Mutex) { m.settings().Delay = delayFunc })
 }
