@@ -33,7 +33,7 @@ func (n cartNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, error
 	case n.err != nil:
 		return pool.Answer{}, n.err
 	}
-	return pool.Answer{State: pool.Other, TTL: n.ttl, Owner: "three apples"}, nil
+	return pool.Answer{State: pool.Other, TTL: n.ttl, Place: 1, Owner: "three apples"}, nil
 }
 
 // cartLocker returns a Locker with one node for each of the given times to live.
