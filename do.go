@@ -43,6 +43,8 @@ import (
 //	ErrMaxHold       fn took longer than WithMaxHold allows
 //	ErrNotRetained   fn has returned nil, but the servers have not confirmed that they keep the lock (WithMinHold)
 //
+// If fn uses another lock, its error can match [ErrTaken] too.
+//
 // Even if Do returns an error, fn may have finished its work. If too few servers confirm the release, Do does not
 // return an error. Instead, hooks receive a [ReleaseFailed] event. Other clients may then have to wait until the lock
 // has expired.
