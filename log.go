@@ -32,10 +32,12 @@ import (
 // skipped since the previous line of the same kind.
 //
 // The last line about a server shows its state. A failure that follows a logged recovery is therefore logged at once, and a
-// skipped recovery is logged when the ten seconds have passed. If the program creates a Locker for each request, pass the
-// same Hook to all of them.
+// skipped recovery is logged when the ten seconds have passed, unless the program exits first.
+//
+// The Hook knows a server by its index. Pass the same Hook to all Lockers with the same servers, such as a Locker for each
+// request, and create another Hook for other servers.
 func LogTo(l *slog.Logger) Hook {
-	log := &throttledLog{eventLog: eventLog{l}, nodes: make(map[int]*nodeLog)}
+	log := &throttledLog{eventLog: eventLog{l}}
 	return log.handle
 }
 

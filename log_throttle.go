@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"time"
+	"weak"
 
 	"github.com/redlatch/redlatch/internal/health"
 )
@@ -18,136 +19,150 @@ type throttle struct {
 	skipped int       // the number of events that were left out since the last line
 }
 
-// A throttledLog logs the events that can recur on every call. Its last line about a server shows that server's state.
-type throttledLog struct {
-	eventLog
-
-	// mu guards the fields below. It stays locked while a line is written, so that the lines keep their order.
-	mu           sync.Mutex
-	degraded     throttle
-	extendFailed throttle
-	nodes        map[int]*nodeLog // by Event.Node
+// allow reports whether to log an event now, and how many events were left out since the last line.
+func (t *throttle) allow() (skipped int, ok bool) {
+	now := time.Now()
+	if now.Before(t.next) {
+		t.skipped++
+		return 0, false
+	}
+	skipped = t.skipped
+	*t = throttle{next: now.Add(logEvery)}
+	return skipped, true
 }
 
-// A nodeLog records the lines about one server.
-type nodeLog struct {
-	failed, recovered throttle
+// A throttledLog limits the lines for events that can recur on every call. It holds no mutex while it writes, so that a
+// slow logger delays only the call that logs.
+type throttledLog struct {
+	eventLog
+	nodes sync.Map // from Event.Node to *nodeLog
 
-	shown   EventKind     // the kind of the last line
-	latest  Event         // the latest NodeFailed event; without health, the latest event of either kind
-	health  *health.State // the health of that event's server; nil if only the events are known
-	delayed bool          // a timer will log a recovery that the throttle has left out
+	mu                     sync.Mutex
+	degraded, extendFailed throttle // guarded by mu
 }
 
 // handle implements [Hook].
 func (l *throttledLog) handle(ctx context.Context, e Event) {
-	if !e.recurs() {
-		if l.mu.TryLock() { // do not wait for a slow logger: the goroutine that holds mu corrects the log too
-			l.correctAndUnlock(ctx)
-		}
-		l.write(ctx, e, 0)
-		return
-	}
-	l.mu.Lock()
-	defer l.correctAndUnlock(ctx)
 	switch e.Kind {
 	case Degraded:
 		l.writeThrottled(ctx, e, &l.degraded)
 	case ExtendFailed:
 		l.writeThrottled(ctx, e, &l.extendFailed)
+	case NodeFailed, NodeRecovered:
+		n, _ := l.nodes.LoadOrStore(e.Node, &nodeLog{eventLog: l.eventLog})
+		n.(*nodeLog).handle(ctx, e)
 	default:
-		l.writeNode(ctx, e, l.follow(ctx, e))
+		l.write(ctx, e, 0)
+	}
+	for _, n := range l.nodes.Range { // any call can find that a server has changed its state
+		n.(*nodeLog).correct(ctx)
 	}
 }
 
-// recurs reports whether each call can cause an event like e while a server fails.
-func (e *Event) recurs() bool { return e.ofNode() || e.Kind == Degraded || e.Kind == ExtendFailed }
-
-// writeThrottled logs e if t and the logger's level allow that, and reports whether they do.
-func (l *throttledLog) writeThrottled(ctx context.Context, e Event, t *throttle) bool {
+// writeThrottled logs e if t allows that.
+func (l *throttledLog) writeThrottled(ctx context.Context, e Event, t *throttle) {
 	if !l.enabled(ctx, e) {
-		return false
-	}
-	now := time.Now()
-	if now.Before(t.next) {
-		t.skipped++
-		return false
-	}
-	l.write(ctx, e, t.skipped)
-	*t = throttle{next: now.Add(logEvery)}
-	return true
-}
-
-// follow records an event of a server, and returns that server's nodeLog.
-func (l *throttledLog) follow(ctx context.Context, e Event) *nodeLog {
-	n := l.nodes[e.Node]
-	if n == nil {
-		n = new(nodeLog)
-		l.nodes[e.Node] = n
-	}
-	// The servers of different Lockers can have the same index. The recovery of one must not hide the failure of another.
-	if e.Kind == NodeFailed || n.health == nil {
-		n.latest = e
-		n.health = health.FromContext(ctx)
-	}
-	return n
-}
-
-// writeNode logs an event of a server, within the limits of its throttle.
-func (l *throttledLog) writeNode(ctx context.Context, e Event, n *nodeLog) {
-	t := &n.failed
-	if e.Kind == NodeRecovered {
-		t = &n.recovered
-	}
-	if !l.writeThrottled(ctx, e, t) {
 		return
 	}
-	n.shown = e.Kind
-	if e.Kind == NodeRecovered {
-		n.failed.next = time.Time{} // the next failure must correct this line at once
+	l.mu.Lock()
+	skipped, ok := t.allow()
+	l.mu.Unlock()
+	if ok {
+		l.write(ctx, e, skipped)
 	}
 }
 
-// correctAndUnlock corrects the log of each server, and unlocks mu.
-func (l *throttledLog) correctAndUnlock(ctx context.Context) {
-	defer l.mu.Unlock()
-	for _, n := range l.nodes {
-		l.correct(ctx, n)
+// A nodeLog writes the lines about one server. Its last line shows the server's state, after logEvery at the latest.
+type nodeLog struct {
+	eventLog
+
+	// mu guards the fields below.
+	mu                sync.Mutex
+	failed, recovered throttle
+	latest            Event                      // describes the latest known state
+	health            weak.Pointer[health.State] // nil if only the events are known, or the Redis client is gone
+	shown             EventKind                  // the kind of the last line; 0 before the first one
+	writing           bool                       // a goroutine writes a line, and then calls correct
+	delayed           bool                       // a timer will call correct
+}
+
+// handle logs a NodeFailed or NodeRecovered event.
+func (n *nodeLog) handle(ctx context.Context, e Event) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.latest = e
+	n.health = weak.Make(health.FromContext(ctx))
+	if n.enabled(ctx, e) {
+		n.writeLatest(ctx)
 	}
 }
 
-// correct logs the state of a server if the last line about the server is no longer true.
-func (l *throttledLog) correct(ctx context.Context, n *nodeLog) {
-	e := n.current()
-	if e.Kind == n.shown || !l.enabled(ctx, e) {
-		return
+// correct logs the server's state if the last line is no longer true.
+func (n *nodeLog) correct(ctx context.Context) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for !n.writing && n.isOutdated() && n.enabled(ctx, n.latest) {
+		if wait := time.Until(n.throttleOfLatest().next); wait > 0 {
+			n.correctAfter(wait)
+			return
+		}
+		n.writeLatest(ctx)
 	}
-	wait := time.Until(n.recovered.next)
-	if e.Kind == NodeFailed || wait <= 0 {
-		l.writeNode(ctx, e, n)
-		return
+}
+
+// isOutdated updates n.latest, and reports whether the last line contradicts it. The caller holds mu.
+func (n *nodeLog) isOutdated() bool {
+	if state := n.health.Value(); state != nil {
+		n.latest.Kind = NodeFailed
+		n.latest.Err = state.Failure()
+		if n.latest.Err == nil {
+			n.latest.Kind = NodeRecovered
+		}
 	}
+	return n.shown != 0 && n.shown != n.latest.Kind
+}
+
+// correctAfter calls correct later, because an idle program has no further event. The caller holds mu.
+func (n *nodeLog) correctAfter(wait time.Duration) {
 	if n.delayed {
 		return
 	}
 	n.delayed = true
-	time.AfterFunc(wait, func() { // an idle program has no further event
-		l.mu.Lock()
+	time.AfterFunc(wait, func() {
+		n.mu.Lock()
 		n.delayed = false
-		l.correctAndUnlock(context.Background()) // the call is over, and a framework may have reused its context
+		n.mu.Unlock()
+		n.correct(context.Background()) // the call is over, and a framework may have reused its context
 	})
 }
 
-// current returns an event that describes the server's present state.
-func (n *nodeLog) current() Event {
-	e := n.latest
-	if n.health == nil {
-		return e
+// writeLatest logs n.latest if its throttle allows that. The caller holds mu, which is unlocked during the write.
+func (n *nodeLog) writeLatest(ctx context.Context) {
+	e, t := n.latest, n.throttleOfLatest()
+	if n.writing { // a second line could overtake the first
+		t.skipped++
+		return
 	}
-	e.Kind = NodeFailed
-	e.Err = n.health.Failure()
-	if e.Err == nil {
-		e.Kind = NodeRecovered
+	skipped, ok := t.allow()
+	if !ok {
+		return
 	}
-	return e
+	if e.Kind == NodeRecovered {
+		n.failed.next = time.Time{} // the next failure must correct this line at once
+	}
+	n.shown = e.Kind
+	n.writing = true
+	n.mu.Unlock()
+	defer func() { // even if the logger panics
+		n.mu.Lock()
+		n.writing = false
+	}()
+	n.write(ctx, e, skipped)
+}
+
+func (n *nodeLog) throttleOfLatest() *throttle {
+	if n.latest.Kind == NodeRecovered {
+		return &n.recovered
+	}
+	return &n.failed
 }

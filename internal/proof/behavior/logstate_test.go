@@ -87,14 +87,41 @@ func TestLogEndsWithTheStateOfAFlappingServer(t *testing.T) {
 	}
 }
 
-func TestLogShowsASecondServerWithTheSameIndex(t *testing.T) {
+func TestLogIgnoresTheOldFailureOfAnIdleClient(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		var log serverLog
 		hook := log.hook()
-		first, second := redlatch.New(w.Pools(0)...), redlatch.New(w.Pools(1)...)
-		turnWith(w, first, hook, 0, locktest.ErrDown)
-		turnWith(w, second, hook, 1, locktest.ErrDown)
-		turnWith(w, first, hook, 0, nil)
-		log.want(w, "fails recovered fails")
+		busy, idle := redlatch.New(w.Pools(0)...), redlatch.New(w.Pools(1)...)
+		turnWith(w, busy, hook, 0, locktest.ErrDown)
+		turnWith(w, idle, hook, 1, locktest.ErrDown)
+		turnWith(w, busy, hook, 0, nil)
+		log.want(w, "fails recovered")
+	})
+}
+
+// A slowHandler takes a second for each line.
+type slowHandler struct{ slog.Handler }
+
+func (h slowHandler) Handle(ctx context.Context, r slog.Record) error {
+	time.Sleep(time.Second)
+	return h.Handler.Handle(ctx, r)
+}
+
+func TestLogDelaysOnlyTheCallThatWrites(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		var log serverLog
+		hook := redlatch.LogTo(slog.New(slowHandler{slog.NewTextHandler(&log, nil)}))
+		send := func(kind redlatch.EventKind) { hook(w.Context(), redlatch.Event{Kind: kind}) }
+		go send(redlatch.NodeFailed)
+		go send(redlatch.Degraded)
+		synctest.Wait()
+		w.WantDuration(0, func() {
+			send(redlatch.Acquired)
+			send(redlatch.Degraded)
+			send(redlatch.NodeFailed)
+			send(redlatch.NodeRecovered)
+		})
+		time.Sleep(2 * time.Second)
+		log.want(w, "fails recovered")
 	})
 }
