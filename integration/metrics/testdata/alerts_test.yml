@@ -108,16 +108,38 @@ tests:
     promql_expr_test:
       - expr: *firing
         eval_time: 100m
-        exp_samples: [{labels: '{alertname="LockServerDown"}', value: 1}]
+        exp_samples: []
 
-  - name: one of five servers fails below a leader
+  - name: a leader works after a refused acquire on three servers
+    interval: 1m
+    input_series:
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0,#1,#2)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0,#1,#2)", redlatch_node="1"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0,#1,#2)", redlatch_node="2"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0,#1,#2)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0,#1,#2)", redlatch_node="1"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0,#1,#2)", redlatch_node="2"}'
+        values: _x10 1x110
+      - series: 'redlatch_extend_duration_seconds_count{instance="a", redlatch_configuration="majority(#0,#1,#2)"}'
+        values: 0+20x120
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 100m
+        exp_samples: []
+
+  - name: one of five servers fails while calls succeed
     interval: 1m
     input_series:
       - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0,#1,#2,#3,#4)", redlatch_node="0"}'
         values: _x10 1x110
       - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0,#1,#2,#3,#4)", redlatch_node="0"}'
         values: _x10 1x110
-      - series: 'redlatch_extend_duration_seconds_count{instance="a", redlatch_configuration="majority(#0,#1,#2,#3,#4)"}'
+      - series: 'redlatch_acquire_duration_seconds_count{instance="a", redlatch_configuration="majority(#0,#1,#2,#3,#4)"}'
         values: 0+20x120
     promql_expr_test:
       - expr: *firing
