@@ -3,6 +3,7 @@ package redlatch
 import (
 	"context"
 	"errors"
+	"math"
 	"time"
 )
 
@@ -16,8 +17,9 @@ import (
 // error of ctx and [ErrLost] or [ErrMaxHold].
 //
 // A loss can make fn fail before Lead has noticed the loss, as when a database rejects the fencing token. So Lead also
-// tries again if fn returns an error and the release finds the lock lost. Whenever Lead tries again, it discards the error
-// of fn. If fn returns nil and only the release finds the loss, Lead returns ErrLost.
+// tries again if fn returns an error, and the release finds the lock lost or taken by another process. Lead then discards
+// the error of fn, unless a limited wait ends with ErrTaken. If fn returns nil and only the release finds the loss, Lead
+// returns ErrLost.
 //
 // If the server loses the lock's key, as in a failover, two processes can lead at the same time. To prevent that, use
 // [WithRestartGuard] or [WithStartDelay].
@@ -34,6 +36,7 @@ func (l *Locker) Lead(ctx context.Context, name string, fn func(context.Context)
 	ctx = orBackground(ctx)
 	l.background.Begin() // so that Close also waits while Lead pauses between two attempts
 	defer l.background.End()
+	var failure error // of the latest term, if an ErrTaken at the end of a limited wait would hide it
 	for first := true; ; first = false {
 		// Use a new Mutex each time. With a shared Mutex, code that still has the context of an earlier call of fn
 		// could read the new fencing token through FromContext.
@@ -45,6 +48,14 @@ func (l *Locker) Lead(ctx context.Context, name string, fn func(context.Context)
 			m.latest = nil // a value from WithValue applies only to the first attempt
 		}
 		c, err := m.do(ctx, fn)
+		switch {
+		case c != nil && m.maxWait != math.MaxInt64 && failedBeforeLossWasKnown(c):
+			failure = err
+		case c != nil:
+			failure = nil
+		case failure != nil && errors.Is(err, ErrTaken):
+			return m.failed(err, failure)
+		}
 		if !standsAgain(c, err) {
 			return err
 		}
@@ -65,9 +76,15 @@ func standsAgain(term *lockContext, err error) bool {
 		mayHeal := errors.Is(err, ErrNoQuorum) || errors.Is(err, ErrLost)
 		return mayHeal && !errors.Is(err, ErrConfig)
 	}
+	return term.locks[0].renewal.Interrupted() || failedBeforeLossWasKnown(term)
+}
+
+// failedBeforeLossWasKnown reports whether the function has failed, and only the release has found the lock lost. The error
+// of the term cannot tell that, because the function can return the ErrLost of another lock.
+func failedBeforeLossWasKnown(term *lockContext) bool {
 	lock := term.locks[0]
-	if lock.renewal.Interrupted() {
-		return true
+	if !term.failed || lock.renewal.Interrupted() {
+		return false
 	}
-	return term.failed && lock.hasReportedLoss() // err would also match the ErrLost of another lock that fn has used
+	return lock.hasReportedLoss() || lock.Lease.ReleasedInDoubt()
 }

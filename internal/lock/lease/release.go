@@ -103,6 +103,9 @@ func (r *Release) discard(ctx context.Context) {
 	l.lock.Nodes.Abort(ctx, retained, r.request.Discarding(), &r.tally, time.Now())
 }
 
+// ReleasedInDoubt reports whether the lock may have been lost, although its release has succeeded.
+func (l *Lease) ReleasedInDoubt() bool { return l.claim.ReleasedInDoubt() }
+
 // ReleaseExpired deletes the keys after [Lease.Forfeit], because the nodes keep them slightly beyond the validity.
 func (l *Lease) ReleaseExpired(ctx context.Context) {
 	if l.recurs() { // a key with this value can belong to the next holder

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/pool"
 )
 
 // dropKeys makes all servers lose their keys.
@@ -146,4 +147,48 @@ func TestLeaderStandsAgainOnlyIfItFailsAfterALoss(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A restart also breaks the connections, so the release is sent twice, and cannot prove the loss.
+func TestLeaderStandsAgainAfterARestart(t *testing.T) {
+	for _, rival := range []bool{true, false} {
+		locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+			var pools []pool.Pool
+			for _, node := range w.Nodes {
+				pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+					if req.Op == pool.Release {
+						node.Ask(ctx, req)
+					}
+					a, err := node.Ask(ctx, req)
+					a.Resent = req.Op == pool.Release
+					return a, err
+				}))
+			}
+			terms := 0
+			redlatch.New(pools...).Lead(w.Context(), locktest.Name, func(context.Context) error {
+				terms++
+				if rival && terms == 1 {
+					dropKeys(w)
+					w.Lock()
+				}
+				return errors.New("the work has failed")
+			})
+			if again := terms > 1; again != rival {
+				w.Errorf("with a rival (%t): got %d terms, want a second one only after a rival", rival, terms)
+			}
+			time.Sleep(time.Minute) // pending releases end
+		})
+	}
+}
+
+func TestLeaderThatCannotStandAgainReportsItsFailure(t *testing.T) {
+	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+		errRejected := errors.New("the token is stale")
+		err := w.Locker.Lead(w.Context(), locktest.Name, func(context.Context) error {
+			dropKeys(w)
+			w.Take(w.All()...)
+			return errRejected
+		}, redlatch.WithNoWait())
+		w.WantErr(err, redlatch.ErrTaken, redlatch.ErrLost, errRejected)
+	})
 }
