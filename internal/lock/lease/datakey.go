@@ -13,9 +13,6 @@ import (
 // This file recognizes a lock that has the name of the program's data. The finding changes only the text of an error. A call
 // still waits for such a key, because a hand-written client might delete it.
 
-// DataKey combines the details that describe the key instead of its holder.
-const DataKey = NeverExpires | OtherType
-
 // blockedForever reports whether keys without a time to live keep the working nodes from forming a quorum.
 func (k *Lock) blockedForever(t *round.Tally) bool {
 	var endless, failed quorum.Set
@@ -30,8 +27,8 @@ func (k *Lock) blockedForever(t *round.Tally) bool {
 	return !t.Unreachable() && k.Nodes.Rule.Judge(quorum.Votes{No: endless | failed}) == quorum.Lost
 }
 
-// ExplainedBy returns f with the details of [DataKey] that a later try has found. A plain SET finds only that a key exists.
-// The result matches the same public errors as f. Both failures may be nil.
+// ExplainedBy returns f with the detail NeverExpires or OtherType, if a later try has found one. A plain SET finds only that a
+// key exists. The result matches the same public errors as f. Both failures may be nil.
 func (f *Failure) ExplainedBy(later *Failure) *Failure {
 	var detail Reason
 	switch {
@@ -39,7 +36,7 @@ func (f *Failure) ExplainedBy(later *Failure) *Failure {
 		return f
 	case later.Has(NeverExpires):
 		detail = NeverExpires
-	case later.FoundOtherType():
+	case later.foundOtherType():
 		detail = OtherType
 	default:
 		return f
@@ -47,8 +44,8 @@ func (f *Failure) ExplainedBy(later *Failure) *Failure {
 	return &Failure{Reason: Taken, Detail: detail, Nodes: f.Nodes, Op: f.Op, Outvoted: f.Outvoted, OtherQuorum: f.OtherQuorum}
 }
 
-// FoundOtherType reports whether a try has reached no quorum, and a node has a key that is not a string. f may be nil.
-func (f *Failure) FoundOtherType() bool {
+// foundOtherType reports whether a try has reached no quorum, and a node has a key that is not a string. f may be nil.
+func (f *Failure) foundOtherType() bool {
 	return f.Has(NoQuorum) && slices.ContainsFunc(f.Nodes, func(r Refusal) bool {
 		var reply *pool.ServerError
 		return errors.As(r.Err, &reply) && strings.Contains(reply.Message, "WRONGTYPE ")

@@ -138,7 +138,7 @@ func (c *call) record(o *lease.Outcome) {
 // is the failure of the latest try, or nil.
 func (c *call) giveUp(ctx context.Context, last *lease.Failure) *lease.Failure {
 	if last.Has(lease.Taken) { // omit the name of the holder, because another client may hold the lock by now
-		last = &lease.Failure{Reason: lease.Taken, Detail: last.Detail & lease.DataKey}
+		last = &lease.Failure{Reason: lease.Taken, Detail: last.Detail & lease.NeverExpires}
 	}
 	if ctx.Err() == nil {
 		return &lease.Failure{Reason: lease.Closed, Earlier: last}

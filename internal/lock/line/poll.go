@@ -52,31 +52,18 @@ func (k *polling) ask(ctx context.Context) *lease.Failure {
 	if failure := k.newLease(); failure != nil {
 		return failure
 	}
-	k.last = k.acquire(ctx, lease.Try{Explain: k.asksForHolder(ctx), Decides: k.tries.isLast()})
+	k.last = k.acquire(ctx, lease.Try{Explain: k.asksForHolder(), Decides: k.tries.isLast()})
 	k.begun = true
 	return nil
 }
 
 // asksForHolder reports whether the next try runs a script that returns the holder, instead of a plain SET. The first try
 // usually succeeds. A call that polls by the user's choice needs the holder only for its error.
-func (k *polling) asksForHolder(ctx context.Context) bool {
+func (k *polling) asksForHolder() bool {
 	if k.lock.Polling.Enabled {
-		return k.tries.isLast() || k.nearsDeadline(ctx)
+		return k.tries.isLast()
 	}
 	return k.begun
-}
-
-// nearsDeadline reports whether the lock was taken, and the deadline of ctx can make the next poll the last one. A call with
-// the tries or delays of redsync keeps its plain SET, because the drop-in's error would not show the answer.
-func (k *polling) nearsDeadline(ctx context.Context) bool {
-	deadline, limited := ctx.Deadline()
-	if !limited || !k.failure.Has(lease.Taken) {
-		return false
-	}
-	if !k.lock.Polling.Enabled || k.lock.CountsTries() {
-		return false
-	}
-	return time.Until(deadline)/2 < k.lock.Polling.Interval // a pause is shorter than two intervals
 }
 
 // try implements [kind]. The request of ask has already tried to acquire the lock.
@@ -88,11 +75,7 @@ func (k *polling) try(ctx context.Context) (done bool, failure *lease.Failure) {
 	k.line.recordPoller(k.Name, k.YieldsToPollers, &o.Tally)
 	failure = k.lease.Abort(ctx, o)
 	ended := ctx.Err() != nil && failure.Matches(ctx.Err())
-	done = ended || o.Permanent || k.tries.isLast()
-	if !done && failure.FoundOtherType() && k.nearsDeadline(ctx) {
-		failure = k.failure.ExplainedBy(failure) // the error matches ErrTaken, as it does after a plain SET
-	}
-	return done, failure
+	return ended || o.Permanent || k.tries.isLast(), failure
 }
 
 // next implements [kind].

@@ -90,7 +90,6 @@ func TestKeyThatNeverExpiresIsNamed(t *testing.T) {
 			"maximum wait":         {[]redlatch.Option{redlatch.WithMaxWait(time.Second)}, true},
 			"reader":               {[]redlatch.Option{redlatch.WithShared()}, true},
 			"no wait":              {[]redlatch.Option{redlatch.WithNoWait()}, false},
-			"polling":              {[]redlatch.Option{polling}, false},
 			"polling with a limit": {[]redlatch.Option{polling, redlatch.WithMaxWait(time.Second)}, false},
 		} {
 			t.Run(fmt.Sprint(name, nodes.ttls), func(t *testing.T) {
@@ -112,8 +111,6 @@ func TestKeyOfAnotherTypeIsNamed(t *testing.T) {
 		l := redlatch.New(cartNode{Node: memory.New(), err: hash})
 		waiting, _ := waitForCart(l)
 		wantCartTaken(t, errors.Join(waiting...), "other data", true)
-		_, err := waitForCart(l, redlatch.WithPolling(150*time.Millisecond))
-		wantCartTaken(t, err, "other data", true)
 	})
 }
 
