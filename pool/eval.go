@@ -2,9 +2,11 @@ package pool
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 
+	"github.com/redlatch/redlatch/internal/reworded"
 	"github.com/redlatch/redlatch/internal/scope"
 )
 
@@ -32,18 +34,34 @@ func (c *call) prepare(s *Script, args []any) prepared {
 // replyTo sends the whole script.
 func (c *call) replyTo(cmd prepared, first attempt) (any, error) {
 	reply, err := c.retry(cmd.args, first)
-	if refusedWith(err, "") && c.outlastsContext() {
+	refusal := cmd.suspectedRefusal(err)
+	if refusedWith(refusal, "") && c.outlastsContext() {
 		c.ctx = context.WithoutCancel(c.ctx)
 	}
-	if !cmd.isSet() && refusedWith(err, "NOSCRIPT") {
+	if !cmd.isSet() && refusedWith(refusal, "NOSCRIPT") {
 		c.redis.refusals.missing.add(cmd.script)
 		cmd.whole = true
 		reply, err = c.do(cmd.script.insteadOfHash(cmd.args)...)
 	}
-	if err == nil || refusedWith(err, "") {
+	if err == nil || refusedWith(cmd.suspectedRefusal(err), "") {
 		c.noteLoaded(cmd)
 	}
 	return reply, err
+}
+
+// suspectedRefusal returns a [*ServerError] if the error of a script quotes an error reply, and otherwise err. The result
+// only selects the next command, and must not become the error of the request: see package reworded.
+func (cmd prepared) suspectedRefusal(err error) error {
+	if err == nil || cmd.isSet() {
+		return err
+	}
+	if errors.Is(err, ErrNotSent) || refusedWith(err, "") {
+		return err
+	}
+	if reply := reworded.Refusal(err, cmd.script.insteadOfHash(cmd.args)...); reply != "" {
+		return &ServerError{Message: reply, Err: err}
+	}
+	return err
 }
 
 // outlastsContext reports whether the context has ended, but a refused command must still be replaced by one that the server

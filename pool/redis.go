@@ -213,11 +213,12 @@ func (c *call) build() (prepared, error) {
 // complete returns the answer after the first attempt of cmd. It sends any further commands that the request needs.
 func (c *call) complete(cmd prepared, first attempt) (Answer, error) {
 	reply, err := c.replyTo(cmd, first)
-	if refusesKeys(err) && cmd.helpers != c.required() {
+	refusal := cmd.suspectedRefusal(err)
+	if refusesKeys(refusal) && cmd.helpers != c.required() {
 		if c.books(cmd.helpers) {
 			return c.withoutBooking()
 		}
-		reply, err = c.withoutOptionalKeys(cmd, err)
+		reply, err = c.withoutOptionalKeys(cmd, refusal)
 		cmd.helpers = c.required()
 	}
 	switch {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/nilable"
+	"github.com/redlatch/redlatch/internal/reworded"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
@@ -196,9 +197,9 @@ func (n *externalNode) askWithoutQueue(conn redis.Conn, req pool.Request, start 
 	case pool.Acquire:
 		set, err := conn.SetNX(req.Name, req.Value, req.Expiry.Truncate(time.Millisecond))
 		switch {
-		case err != nil && !driver.RewordedNull(err, []any{req.Name, req.Value}):
+		case err != nil:
 			return pool.Answer{}, err
-		case set && err == nil:
+		case set:
 			return pool.Answer{State: pool.Yes}, nil
 		case again || n.resends && (!req.Reused || time.Since(start) >= driver.ReadTimeout(n.own)):
 			return notSet(conn, req, start)
@@ -223,11 +224,11 @@ func (n *externalNode) askWithoutQueue(conn redis.Conn, req pool.Request, start 
 // twice, so notSet checks whether the first copy created the key.
 func notSet(conn redis.Conn, req pool.Request, start time.Time) (pool.Answer, error) {
 	conn = reader{Conn: conn, withoutPTTL: errUnreadable} // without Get, the key counts as taken, as in redsync
-	value, err := valueOf(conn, req.Name)
+	value, err := conn.Get(req.Name)
 	switch {
-	case err != nil && !errors.As(refusalOf(err, req.Name), new(*pool.ServerError)):
+	case err != nil && !isReplyToGet(err, req.Name):
 		return pool.Answer{}, err
-	case err != nil, value != req.Value: // the key is not a string, or holds the value of another client
+	case err != nil, value != req.Value: // the key is gone, is not a string, or holds the value of another client
 		return pool.Answer{State: pool.Other, Owner: value}, nil
 	}
 	ttl, err := conn.PTTL(req.Name)
@@ -269,7 +270,7 @@ func run(conn redis.Conn, req pool.Request, script *redis.Script, args ...any) (
 // readKey returns the state of the key without running a script.
 func readKey(conn redis.Conn, req pool.Request) (pool.Answer, error) {
 	conn = reader{Conn: conn, withoutGet: errUnreadable} // without PTTL, the time to live is unknown
-	value, err := valueOf(conn, req.Name)
+	value, err := conn.Get(req.Name)
 	switch {
 	case err != nil:
 		return pool.Answer{}, err
@@ -292,14 +293,10 @@ func readKey(conn redis.Conn, req pool.Request) (pool.Answer, error) {
 	return a, nil
 }
 
-// valueOf returns the value of a key, or "" if the key does not exist. The pools of redsync do not recognize the error for
-// a null reply once a hook has wrapped it.
-func valueOf(conn redis.Conn, name string) (string, error) {
-	value, err := conn.Get(name)
-	if err != nil && driver.RewordedNull(err, []any{name}) {
-		return "", nil
-	}
-	return value, err
+// isReplyToGet reports whether err stands for a null reply or an error reply. The pools of redsync do not recognize the
+// error for a null reply once a hook has wrapped it.
+func isReplyToGet(err error, name string) bool {
+	return reworded.Null(err, name) || errors.As(suspectedRefusal(err, name), new(*pool.ServerError))
 }
 
 // errorReply matches the error code, such as ERR, at the start of a server's error reply.
@@ -307,15 +304,20 @@ var errorReply = regexp.MustCompile(`^[A-Z]+ `)
 
 // beginsWithCode reports whether err is an error reply. A hook can also put a word such as SET before another error.
 func beginsWithCode(err error) bool {
-	return errorReply.MatchString(err.Error()) && !driver.LacksReply(err)
+	return errorReply.MatchString(err.Error()) && !reworded.LacksReply(err)
 }
 
-// refusalOf returns a [*pool.ServerError] if err is an error reply of a server. Otherwise it returns err. The
-// parameter args contains the arguments of the command that a hook might have added to the text.
-func refusalOf(err error, args ...any) error {
-	if refusal := driver.RewordedRefusal(err, args); refusal != nil {
-		return refusal
+// suspectedRefusal is like refusalOf, but also accepts a reply that is only quoted in err, the error of the command args.
+// The result must not become the error of a request: see package reworded.
+func suspectedRefusal(err error, args ...any) error {
+	if reply := reworded.Refusal(err, args...); reply != "" {
+		return driver.Refusal(reply, err)
 	}
+	return refusalOf(err)
+}
+
+// refusalOf returns a [*pool.ServerError] if err is an error reply of a server. Otherwise it returns err.
+func refusalOf(err error) error {
 	var rueidis interface {
 		error
 		IsNoScript() bool
@@ -343,5 +345,5 @@ func (n *externalNode) explain(ctx, bounded context.Context, req pool.Request, e
 	case beginsWithCode(err) && driver.HasCluster(n.own):
 		return driver.ClusterRefusal(err.Error(), err)
 	}
-	return refusalOf(err, req.Name, req.Value)
+	return refusalOf(err)
 }

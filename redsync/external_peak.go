@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/reworded"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -20,7 +21,7 @@ func (n *externalNode) askWithinQueueLimit(ctx context.Context, req pool.Request
 	defer leave()
 	timer := time.AfterFunc(limit, leave)
 	a, err := n.ask(queued, req, start, again)
-	if left := !timer.Stop(); left && ctx.Err() == nil && driver.Cancelled(err) {
+	if left := !timer.Stop(); left && ctx.Err() == nil && reworded.Cancelled(err) {
 		return a, driver.Because(err, scope.ErrLeftQueue)
 	}
 	return a, err

@@ -27,7 +27,7 @@ func (n *externalNode) askWithQueue(conn redis.Conn, req pool.Request, start tim
 		a, err = req.QueueAnswer(plain(reply))
 		return a, true, err
 	}
-	refusal := refusalOf(err, keysAndArgs...)
+	refusal := suspectedRefusal(err, keysAndArgs...)
 	if !errors.As(refusal, new(*pool.ServerError)) {
 		return pool.Answer{}, true, err
 	}

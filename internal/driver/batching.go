@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver/aside"
+	"github.com/redlatch/redlatch/internal/reworded"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -193,6 +194,14 @@ func (t *batching) wait(ctx context.Context, command *batched) (reply any, resen
 	executed := r.Resent || (!errors.Is(err, pool.ErrNotSent) && !byReplica)
 	reply, resent, err = t.Batcher.Do(ctx, left, command.Args...)
 	return reply, resent || executed, err
+}
+
+// hidesReply reports whether a driver's error quotes the reply to any command.
+func hidesReply(err error) bool {
+	if errors.Is(err, pool.ErrNotSent) || errors.Is(err, pool.ErrClosed) || errors.As(err, new(*pool.ServerError)) {
+		return false
+	}
+	return reworded.Refusal(err) != "" || reworded.Null(err) || ReadOnly(err)
 }
 
 // explain converts the timeouts among the errors of a batch that is done.

@@ -1,10 +1,10 @@
 package goredis
 
 import (
-	"errors"
 	"strings"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/reworded"
 )
 
 // attempts returns the number of times that the server may have executed a command, or unknown. Go-redis has returned
@@ -51,8 +51,8 @@ func (c *commander) printsLike(m *mark) *driver.Prints {
 
 // usedConnection reports whether the result of a command comes from a connection.
 func (c *Client) usedConnection(err error) bool {
-	replied := err == nil || errors.Is(err, c.Nil) || c.refusal(err) != nil
-	return replied || driver.ConnectionFailed(err)
+	replied := err == nil || c.isNull(err) || c.refusal(err) != nil
+	return replied || driver.Broken(err) || reworded.ConnectionFailed(err)
 }
 
 // isPoolTimeout compares the text, because go-redis 8 does not export this error.
