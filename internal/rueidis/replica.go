@@ -66,8 +66,17 @@ func (c *commander) closeTried(ctx context.Context, write []any) {
 	case knowsClient:
 		c.client.DoBlocking(ctx, noOp(write), true)
 	case !c.client.Cluster: // a cluster client would send QUIT to any server
-		c.client.DoBlocking(ctx, []any{"QUIT"}, false)
+		c.quitBlocking(ctx)
 	}
+}
+
+// quitBlocking makes the server close an idle connection for blocking commands. Only for a context without a deadline does the
+// client keep reading that connection. Otherwise, the client would use the closed connection for the program's next BLPOP.
+func (c *commander) quitBlocking(ctx context.Context) {
+	withoutDeadline, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
+	c.client.DoBlocking(withoutDeadline, []any{"QUIT"}, false)
 }
 
 // noOp returns a command without effect that the client routes like args. That command selects the connection to close.
