@@ -9,7 +9,7 @@ import (
 // send implements [driver.Sender.Send].
 func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) {
 	if c.client.Pipelined == nil || !driver.SetNXOrScript(call.Args) {
-		return c.sendAlone(call)
+		return c.sendPastCancelledDials(call)
 	}
 	args := c.client.arguments(call.Args)
 	if c.client.ClusterPipelines && severalKeys(args) {

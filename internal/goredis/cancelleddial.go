@@ -1,0 +1,38 @@
+package goredis
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/driver/role"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// Go-redis 8 counts a cancelled dial as a failure of the server. After as many failures as the pool has connections, it
+// returns the last error instead of dialing, until it has connected in the background. When the tries of a peak give up
+// together, the Unlock of another call would thus fail on a healthy server.
+
+// redialPause is about as long as a dial with TLS takes to a distant server.
+const redialPause = 50 * time.Millisecond
+
+// sendPastCancelledDials is like sendAlone, but repeats a release that has only met the cancelled dial of another command.
+func (c *commander) sendPastCancelledDials(call *driver.Call) (reply any, resent bool, err error) {
+	for {
+		reply, resent, err = c.sendAlone(call)
+		if !isCancelledDial(err) || driver.RoleOf(call.Args) != role.Releases {
+			return reply, resent, err
+		}
+		select {
+		case <-call.Context.Done():
+			return reply, resent, err
+		case <-time.After(redialPause):
+		}
+	}
+}
+
+// isCancelledDial reports whether a cancelled dial has kept a command from being sent.
+func isCancelledDial(err error) bool {
+	return errors.Is(err, pool.ErrNotSent) && errors.Is(err, context.Canceled) && driver.DialFailed(err)
+}
