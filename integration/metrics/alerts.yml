@@ -5,7 +5,7 @@
 #
 # A process reports a node as failing until it has used the node again, so the report of an idle process can be hours old.
 # The alerts therefore believe only a process that has used locks recently. The labels job and instance identify a process.
-# Successful renewals do not count as a use, because they cannot show that a node grants locks again.
+# Successful renewals cannot show that a node grants locks again, so they never keep the critical alert firing.
 groups:
   - name: redlatch
     rules:
@@ -71,6 +71,7 @@ groups:
             and on (job, instance, redlatch_configuration) (
               increase(redlatch_acquire_duration_seconds_count[15m]) > 0
               or increase(redlatch_extend_duration_seconds_count{error_type!=""}[15m]) > 0
+              or increase(redlatch_extend_duration_seconds_count{redlatch_configuration!="majority(#0)"}[15m]) > 0
               or redlatch_waiting > 0
               or (redlatch_node_failures_total unless redlatch_node_failures_total == redlatch_node_failures_total offset 15m)
             )

@@ -110,7 +110,7 @@ tests:
         eval_time: 100m
         exp_samples: []
 
-  - name: a leader works after a refused acquire on three servers
+  - name: the renewals of a leader on three servers keep only the warning
     interval: 1m
     input_series:
       - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0,#1,#2)", redlatch_node="0"}'
@@ -130,7 +130,7 @@ tests:
     promql_expr_test:
       - expr: *firing
         eval_time: 100m
-        exp_samples: []
+        exp_samples: [{labels: '{alertname="LockServerDown"}', value: 1}]
 
   - name: one of five servers fails while calls succeed
     interval: 1m
