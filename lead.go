@@ -13,8 +13,8 @@ import (
 //
 // If this process loses the lock, Lead cancels the context of fn before another process can become the leader. Lead
 // also cancels the context of fn when the limit of [WithMaxHold] is reached. In both cases, Lead waits for fn to
-// return, and then tries to acquire the lock again. If ctx has ended by then, Lead returns an error that matches both the
-// error of ctx and [ErrLost] or [ErrMaxHold].
+// return, discards its error, and tries to acquire the lock again. If ctx has ended by then, Lead returns an error that
+// matches both the error of ctx and [ErrLost] or [ErrMaxHold].
 //
 // A loss can make fn fail before Lead has noticed the loss, as when a database rejects the fencing token. So Lead also
 // tries again if fn returns an error, and the release finds the lock lost or taken by another process. Lead then discards

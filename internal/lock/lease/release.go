@@ -104,7 +104,9 @@ func (r *Release) discard(ctx context.Context) {
 }
 
 // ReleasedInDoubt reports whether the lock may have been lost, although its release has succeeded.
-func (l *Lease) ReleasedInDoubt() bool { return l.claim.ReleasedInDoubt() }
+func (l *Lease) ReleasedInDoubt() bool {
+	return l.lock.Nodes.Rule.Judge(quorum.Votes{No: l.claim.InDoubt()}) == quorum.Lost
+}
 
 // ReleaseExpired deletes the keys after [Lease.Forfeit], because the nodes keep them slightly beyond the validity.
 func (l *Lease) ReleaseExpired(ctx context.Context) {

@@ -22,7 +22,8 @@ type Ledger struct {
 	// twice, or repeats it in the background.
 	releasing bool
 
-	undone bool // see Undone
+	undone  bool // see Undone
+	inDoubt bool // see InDoubt
 }
 
 // A keyState tells whether a node may have a key with the value of a ledger.
@@ -102,6 +103,16 @@ func (l Ledger) Released(a pool.Answer, rest Debt) Ledger {
 	l.releasing = a.Resent || !rest.Paid()
 	return l
 }
+
+// Doubting returns the ledger once a resent release has found another holder.
+func (l Ledger) Doubting() Ledger {
+	l.inDoubt = true
+	return l
+}
+
+// InDoubt reports whether a resent release has found another holder. Either the first copy has deleted the key, or a
+// restart has both deleted the key and broken the connection of that copy.
+func (l Ledger) InDoubt() bool { return l.inDoubt }
 
 // AfterUndoing returns the ledger once the client has returned the release q, which follows a failed try with a recurring
 // value, and leaves the given debt.

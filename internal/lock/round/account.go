@@ -19,8 +19,7 @@ type account struct {
 	ledgers []ledger.Ledger  // one for each node, or nil before the first use; guarded by mu
 	only    [1]ledger.Ledger // saves an allocation with a single node
 
-	opened   bool // see Claim.open
-	doubtful bool // see Claim.ReleasedInDoubt; guarded by mu
+	opened bool // see Claim.open
 
 	strays []stray     // those that have ended before the claim; guarded by mu
 	settle func(stray) // nil until the claim has ended; guarded by mu
@@ -96,9 +95,9 @@ func (c *Claim) release(ctx context.Context, n *node.Node, i int, q *request.Req
 	early := l.Looms() && n.MayAcquire(q.Value) // read first, because the acquire can overtake the release
 	a, err := n.Ask(ctx, &own, caller)
 	if err == nil && a.Resent && c.Owner.Valid() {
-		c.account.mu.Lock()
-		c.account.doubtful = c.account.doubtful || a.State == pool.Other
-		c.account.mu.Unlock()
+		if a.State == pool.Other {
+			c.update(i, ledger.Ledger.Doubting)
+		}
 		a.State = pool.Yes // the first copy has deleted the key, and only its reply was lost
 	}
 	rest := l.OwedAfter(&own, ledger.Receipt{Answer: a, Err: err, Early: early})
@@ -110,14 +109,6 @@ func (c *Claim) release(ctx context.Context, n *node.Node, i int, q *request.Req
 	}
 	pay(ctx, n, &own, rest)
 	return a, err
-}
-
-// ReleasedInDoubt reports whether a resent release has found another holder. Either the first copy has released the lock,
-// or a restart has both deleted the key and broken the connection of that copy.
-func (c *Claim) ReleasedInDoubt() bool {
-	c.account.mu.Lock()
-	defer c.account.mu.Unlock()
-	return c.account.doubtful
 }
 
 // postpone makes the release q a pending release of node i, if that node is owed one.
@@ -190,4 +181,15 @@ func (c *Claim) releaseStrays(ctx context.Context, q request.Request) {
 		a.settle(s)
 	}
 	a.strays = nil
+}
+
+// InDoubt returns the nodes that may have lost the key before they confirmed its release: see [ledger.Ledger.InDoubt].
+func (c *Claim) InDoubt() quorum.Set {
+	var inDoubt quorum.Set
+	for i := range max(len(c.Lanes), 1) {
+		if c.ledger(i).InDoubt() {
+			inDoubt = inDoubt.With(i)
+		}
+	}
+	return inDoubt
 }

@@ -154,9 +154,10 @@ func TestLeaderStandsAgainAfterARestart(t *testing.T) {
 	for _, rival := range []bool{true, false} {
 		locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 			var pools []pool.Pool
-			for _, node := range w.Nodes {
+			for i, node := range w.Nodes {
 				pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
 					if req.Op == pool.Release {
+						time.Sleep(time.Duration(i) * time.Millisecond) // the servers answer in order
 						node.Ask(ctx, req)
 					}
 					a, err := node.Ask(ctx, req)
@@ -167,9 +168,15 @@ func TestLeaderStandsAgainAfterARestart(t *testing.T) {
 			terms := 0
 			redlatch.New(pools...).Lead(w.Context(), locktest.Name, func(context.Context) error {
 				terms++
-				if rival && terms == 1 {
+				switch {
+				case terms > 1:
+				case rival:
 					dropKeys(w)
 					w.Lock()
+				case len(w.Nodes) == 3: // another key on a minority raises no doubt
+					synctest.Wait()
+					w.Nodes[0].Clear()
+					w.Take(0)
 				}
 				return errors.New("the work has failed")
 			})
