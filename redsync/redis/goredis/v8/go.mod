@@ -4,8 +4,8 @@ go 1.25.0
 
 require (
 	github.com/go-redis/redis/v8 v8.11.5
-	github.com/redlatch/redlatch v0.0.0-20270102111437-d2ffb5fe6010
-	github.com/redlatch/redlatch/redsync v0.0.0-20270102111437-d2ffb5fe6010
+	github.com/redlatch/redlatch v0.0.0-20270102140958-1c0383e88f21
+	github.com/redlatch/redlatch/redsync v0.0.0-20270102140958-1c0383e88f21
 )
 
 require (
