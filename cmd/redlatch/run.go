@@ -163,7 +163,7 @@ func (f *runFlags) config(name string, arguments []string) (hold.Config, error) 
 	if err := checkStartDelay(f.expiry, f.delay); err != nil {
 		return hold.Config{}, err
 	}
-	watchdog, err := newWatchdog()
+	self, err := helperProgram()
 	if err != nil {
 		return hold.Config{}, err
 	}
@@ -173,7 +173,9 @@ func (f *runFlags) config(name string, arguments []string) (hold.Config, error) 
 			redlatch.WithMinHold(time.Duration(f.minHold)), redlatch.WithRestartGuard(time.Duration(f.guard)),
 			allowReservedName,
 		},
-		MaxHold: time.Duration(f.maxHold), StartDelay: time.Duration(f.delay), NoFence: f.noFence || f.shared, Shared: f.shared, Watchdog: watchdog,
+		MaxHold: time.Duration(f.maxHold), StartDelay: time.Duration(f.delay), NoFence: f.noFence || f.shared, Shared: f.shared,
+		Watchdog: helper(self, watchdogName),
+		Witness:  func() *exec.Cmd { return helper(self, job.WitnessName) },
 	}, nil
 }
 

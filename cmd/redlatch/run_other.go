@@ -19,4 +19,4 @@ func newRun() *cobra.Command {
 	}
 }
 
-func newWatchdogCommand() *cobra.Command { return &cobra.Command{Use: "watchdog", Hidden: true} }
+func newHelpers() []*cobra.Command { return nil }

@@ -78,7 +78,7 @@ var scenes = []scene{
 	{"Ctrl-C in a typed loop", `for i in 1 2; do $lock sh ask; echo unreached >>log; done`, []action{awaitPrompt, press(ctrlC)}, ""},
 	{
 		"a trap that uses the terminal after its caller has ended",
-		`echo 1 | xargs $lock bash tidy`,
+		`echo 1 | xargs $lock bash tidy | cat`,
 		[]action{begin, press(ctrlC), awaitShell, finish}, "host 1\ntidied\n",
 	},
 

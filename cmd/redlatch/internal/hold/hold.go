@@ -45,6 +45,7 @@ type Config struct {
 
 	Signals  <-chan os.Signal // the signals that Run forwards to the command
 	Watchdog *exec.Cmd        // starts the watchdog process, which must call job.Watch
+	Witness  func() *exec.Cmd // returns a new command that calls job.Witness
 
 	Err      io.Writer // for warnings and other messages
 	Terminal *os.File  // the terminal behind Err, or nil; Run shows the lock's holder there while it waits
@@ -77,6 +78,8 @@ var (
 // If the lock is about to expire, Run terminates the processes before another client can acquire the lock. The
 // error then matches redlatch.ErrLost. After Config.MaxHold, Run terminates them and returns an error that matches
 // redlatch.ErrMaxHold.
+//
+// If the terminal has sent a signal only to the command, Run finally sends it to the group of this process.
 //
 // If the command was not started, Run returns one of these errors:
 //
@@ -132,6 +135,7 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 		err = context.Cause(ctx)
 	default:
 		r := &run{Config: c, lock: held, extended: extended}
+		defer r.signalCaller() // after all releases, because an interrupted caller can kill this process, as Python does
 		result, err = r.complete(p)
 	}
 	if held == nil && ctx.Err() != nil {

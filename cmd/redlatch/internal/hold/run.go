@@ -27,9 +27,10 @@ type run struct {
 	limit    context.Context       // ends when MaxHold has passed
 
 	ended       syscall.WaitStatus
-	finished    bool // the command has exited by itself under the lock, so its status counts whatever happens later
-	ctrlC       bool // the command has received a Ctrl-C that has also interrupted the caller of redlatch
-	interrupted bool // redlatch has received SIGINT after the command's end
+	missed      syscall.Signal // the terminal has sent this signal to the command, but not to the caller of redlatch; or 0
+	finished    bool           // the command has exited by itself under the lock, so its status counts whatever happens later
+	ctrlC       bool           // the command has received a Ctrl-C that has also interrupted the caller of redlatch
+	interrupted bool           // redlatch has received SIGINT after the command's end
 }
 
 // complete runs the command, and releases the lock.
@@ -51,7 +52,8 @@ func (r *run) complete(p program.Program) (Result, error) {
 		}
 	}
 	killed := r.ended.Signal() == syscall.SIGINT
-	gaveUp := r.ctrlC && r.ended.ExitStatus() != 0
+	ctrlC := r.ctrlC || r.missed == syscall.SIGINT
+	gaveUp := ctrlC && r.ended.ExitStatus() != 0
 	return Result{Status: r.ended, Interrupted: killed || gaveUp || r.interrupted}, nil
 }
 
@@ -69,7 +71,7 @@ func (r *run) run(p program.Program) error {
 	var j *job.Job
 	err = p.Start(func(cmd *exec.Cmd) (err error) {
 		cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = environment, os.Stdin, os.Stdout, os.Stderr
-		j, err = job.Start(held, cmd)
+		j, err = job.Start(held, cmd, r.Witness())
 		return err
 	})
 	if err != nil {
@@ -79,6 +81,7 @@ func (r *run) run(p program.Program) error {
 	s.supervise()
 	j.Close()
 	r.ended = j.Status()
+	r.missed = j.MissedSignal()
 
 	command := display.Text(r.Command[0])
 	if s.leftover != "" {
@@ -91,6 +94,13 @@ func (r *run) run(p program.Program) error {
 		r.printf("%s", advice)
 	}
 	return nil
+}
+
+// signalCaller sends the signal that the caller has missed to the group of this process, as the terminal would have done.
+func (r *run) signalCaller() {
+	if r.missed != 0 {
+		syscall.Kill(0, r.missed)
+	}
 }
 
 // printf writes a line to Err.

@@ -25,7 +25,7 @@ type supervisor struct {
 	probe  <-chan time.Time // when to call warn; nil after the warning
 	probes backoff
 
-	signalled bool   // the command has received a forwarded signal, so its exit may have left work undone
+	signalled bool   // the command has received a signal, so its exit may have left work undone
 	cutShort  bool   // redlatch has ended the command itself
 	leftover  string // a process that has outlived the command, and that redlatch has ended
 	daemon    string // a process that outlives the lock
@@ -56,9 +56,12 @@ func (s *supervisor) await() []event {
 			return []event{sigterm}
 		}
 		s.forward(received)
+	case key := <-s.job.CtrlC():
+		s.job.PassOn(key)
 	case <-s.exit:
 		s.exit, s.poll = nil, time.After(0)
 		s.finished = s.state == running && s.exitedInTime()
+		s.signalled = s.signalled || s.job.MissedSignal() != 0
 		return []event{exited}
 	case <-s.ifAwaited(lost, s.lock.Context().Done()):
 		return []event{lost}

@@ -10,10 +10,11 @@ import (
 // endWithParent does nothing on this system, because the watchdog kills all processes of the group.
 func endWithParent(*syscall.SysProcAttr) {}
 
-// protected returns "the command" if this process is not permitted to signal any process of the group. Otherwise, it
-// returns "".
+// protected returns "the command" if this process is not permitted to signal the program, or any process of its group.
+// Otherwise, it returns "".
 func protected(group int) string {
-	if errors.Is(syscall.Kill(-group, 0), syscall.EPERM) {
+	denied := func(target int) bool { return errors.Is(syscall.Kill(target, 0), syscall.EPERM) }
+	if denied(group) || denied(-group) { // a group with a witness always accepts the signal
 		return "the command"
 	}
 	return ""

@@ -4,8 +4,8 @@ package job
 
 import (
 	"context"
-	"io/fs"
 	"os"
+	"os/exec"
 	"os/signal"
 	"syscall"
 	"time"
@@ -13,12 +13,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A control shares the terminal between the program's group and the group of this process. The other members of the
-// latter are the peers: the rest of a pipeline, a calling script, or xargs. Only one group can be in the foreground.
+// A control shares the terminal between the program's group and the group of this process, whose other members are the
+// [peers]. Only one group can be in the foreground.
 //
-// Without peers, the program has the terminal from the start. Otherwise, the terminal stays with this process's group, and
-// this process forwards the terminal's signals. The system stops a group that uses the terminal from the background, and
-// the control then moves the terminal to that group.
+// Unless the peers are active, the program has the terminal from the start. A [witness] then notices the signals that waiting
+// peers miss. With active peers, the terminal stays with this process's group, and this process forwards the terminal's
+// signals. The system stops a group that uses the terminal from the background, and the control then moves the terminal to
+// that group.
 //
 // Without a terminal, a control does nothing. It is not safe for concurrent use.
 type control struct {
@@ -27,8 +28,12 @@ type control struct {
 	checks   <-chan time.Time // when to call check
 	stopper  stopper
 
+	peers   peers
+	witness witness
+	ctrlC   chan CtrlC // has room for the one value, because the witness ends only once
+	observations
+
 	program   int            // the program's process group, or 0 after the program's end
-	alone     bool           // this process has no peers
 	stopping  syscall.Signal // the argument of requestStop until this process resumes, or 0
 	stopBegan time.Time      // when requestStop was called
 	rechecks  int            // how many more checks look for a process that has stopped late
@@ -51,7 +56,7 @@ var stopSignals = []syscall.Signal{syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIG
 
 // newControl returns a control. Call it before the program starts, so that the program does not inherit ignored stop
 // signals, as from the command substitution of an interactive shell. Its reads from the terminal would fail.
-func newControl() *control {
+func newControl(witnessCommand *exec.Cmd) *control {
 	c := &control{terminal: openTerminal()}
 	if c.terminal == nil {
 		return c
@@ -60,18 +65,13 @@ func newControl() *control {
 	c.signals = make(chan os.Signal, 8)
 	c.checks = time.Tick(checkInterval)
 	signal.Notify(c.signals, syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU, syscall.SIGCONT, syscall.SIGWINCH)
-	c.alone = aloneInGroup()
+	c.peers = findPeers()
+	if c.peers == waitingPeers {
+		c.witness = startWitness(witnessCommand)
+		c.ctrlC = make(chan CtrlC, 1)
+		c.settings = c.terminal.settings()
+	}
 	return c
-}
-
-// aloneInGroup reports whether a shell has started this process as a job of its own, and not as the head of a pipeline.
-func aloneInGroup() bool {
-	return ownGroup() == os.Getpid() && !isPipe(os.Stdout) && !isPipe(os.Stderr)
-}
-
-func isPipe(file *os.File) bool {
-	info, err := file.Stat()
-	return err == nil && info.Mode()&(fs.ModeNamedPipe|fs.ModeSocket) != 0 // ksh uses sockets for pipelines
 }
 
 // close ends the handling of signals. This process can still write its messages from the background.
@@ -82,19 +82,33 @@ func (c *control) close() {
 	}
 }
 
-// begin tells c that the program has started.
-func (c *control) begin(program int) {
-	c.program = program
-	if c.alone {
-		c.lend()
+// start starts the program. If the program is to have the terminal, it has it before its first instruction, because some
+// programs skip their prompts if they find themselves in the background.
+func (c *control) start(cmd *exec.Cmd) error {
+	inForeground := c.terminal != nil && c.peers != activePeers && c.terminal.group() == ownGroup()
+	if inForeground {
+		cmd.SysProcAttr.Foreground = true
+		cmd.SysProcAttr.Ctty = int(c.terminal.file.Fd())
 	}
+	if err := startMarked(cmd); err != nil {
+		if inForeground { // the child has taken the terminal before its exec has failed
+			c.takeTerminal()
+		}
+		c.witness.dismiss()
+		return err
+	}
+	c.program = cmd.Process.Pid
+	c.witness.join(c.program)
+	return nil
 }
 
-// programEnded takes the terminal back. It reports whether the program's group was in the foreground.
-func (c *control) programEnded() (hadTerminal bool) {
-	hadTerminal = c.reclaim()
+// programEnded takes the terminal back, and ends the witness, so that no search mistakes it for a leftover. It returns the
+// result of terminalSignal.
+func (c *control) programEnded(status syscall.WaitStatus) syscall.Signal {
+	hadTerminal := c.reclaim()
+	c.witness.dismiss()
 	c.program, c.checks = 0, nil
-	return hadTerminal
+	return c.terminalSignal(status, hadTerminal)
 }
 
 // programStopped handles a signal that has stopped the program. Unless the terminal has sent that signal, the program
@@ -150,13 +164,16 @@ func (c *control) receive(ctx context.Context, s syscall.Signal) {
 	case syscall.SIGTSTP:
 		c.requestStop(ctx, s)
 	case syscall.SIGTTIN, syscall.SIGTTOU:
+		if c.peers == waitingPeers { // a peer uses the terminal after all, so it must have the terminal after fg
+			c.peers = activePeers
+		}
 		if !c.servePeer() {
 			c.requestStop(ctx, s)
 		}
 	case syscall.SIGCONT:
 		if c.stopping != 0 { // the program has not stopped, but its children may have
 			c.stopping = 0
-			c.resume(ctx, c.alone)
+			c.resume(ctx, c.peers != activePeers)
 		}
 	}
 }
@@ -176,7 +193,7 @@ func (c *control) completeStop(ctx context.Context) {
 	hadTerminal := c.reclaim()
 	c.suspend(os.Getpid(), c.stopping)
 	c.stopping = 0
-	c.resume(ctx, hadTerminal || c.alone)
+	c.resume(ctx, hadTerminal || c.peers != activePeers)
 }
 
 // servePeer continues a peer that needs the terminal. It returns false if another job of the shell is in the foreground.
@@ -205,6 +222,7 @@ func (c *control) suspend(target int, s syscall.Signal) (stopped bool) {
 
 // resume continues the program after suspend, unless ctx is done.
 func (c *control) resume(ctx context.Context, inForeground bool) {
+	c.ctrlZ = time.Time{}
 	if ctx.Err() != nil {
 		return
 	}
@@ -226,9 +244,15 @@ func (c *control) reclaim() bool {
 	if c.program == 0 || c.terminal.group() != c.program {
 		return false
 	}
+	c.takeTerminal()
+	return true
+}
+
+// takeTerminal brings the group of this process to the foreground.
+func (c *control) takeTerminal() {
 	signal.Ignore(syscall.SIGTTOU) // only then can a process change the foreground from the background
 	defer signal.Notify(c.signals, syscall.SIGTTOU)
-	return c.terminal.reclaimFrom(c.program)
+	c.terminal.setForeground(ownGroup())
 }
 
 func (c *control) signalProgram(s syscall.Signal) {

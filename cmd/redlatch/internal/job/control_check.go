@@ -12,6 +12,7 @@ import (
 // check looks for processes that are stuck although the program has not stopped. It finds those of the program's group
 // only on Linux.
 func (c *control) check() {
+	c.observe()
 	switch front := c.terminal.group(); {
 	case c.stopping != 0:
 		if front == ownGroup() && time.Since(c.stopBegan) > stopTimeout { // no shell has taken over, so undo the stop
@@ -19,6 +20,8 @@ func (c *control) check() {
 		}
 	case front == ownGroup():
 		c.checkBackground(processesOf(c.program))
+	case front == c.program && c.ignoresCtrlZ():
+		c.passOnCtrlZ()
 	case front == c.program && c.rechecks > 0:
 		c.rechecks--
 		for _, p := range processesOf(c.program) {

@@ -26,8 +26,8 @@ type Job struct {
 	done    chan struct{} // closed when follow has returned
 
 	// These fields are valid after ended is closed.
-	status syscall.WaitStatus // the exit status of the program
-	ctrlC  bool               // Ctrl-C has ended the program while it had the terminal
+	status       syscall.WaitStatus // the exit status of the program
+	fromTerminal syscall.Signal     // the result of control.terminalSignal
 
 	family family
 	known  atomic.Pointer[[]int] // the result of Groups
@@ -40,8 +40,12 @@ type Job struct {
 // the program runs, the SIGUSR1 and SIGUSR2 of this process go to the program.
 //
 // Ctrl-Z stops both the program and this process. When this process resumes, so does the program, unless ctx is done.
-func Start(ctx context.Context, cmd *exec.Cmd) (*Job, error) {
+//
+// The command witness must call [Witness] with its standard input and output. Start runs it only at a terminal, below a caller
+// that waits.
+func Start(ctx context.Context, cmd, witness *exec.Cmd) (*Job, error) {
 	j := &Job{ended: make(chan struct{}), closing: make(chan struct{}), done: make(chan struct{})}
+	j.sent.forwarded = make(map[syscall.Signal]bool)
 	started := make(chan error)
 	go func() {
 		defer close(j.done)
@@ -55,7 +59,7 @@ func Start(ctx context.Context, cmd *exec.Cmd) (*Job, error) {
 		defer signal.Stop(children)
 		signal.Notify(forProgram, syscall.SIGUSR1, syscall.SIGUSR2)
 		defer signal.Stop(forProgram)
-		j.control = newControl()
+		j.control = newControl(witness)
 		defer j.control.close()
 
 		err := j.start(cmd)
@@ -75,11 +79,10 @@ func (j *Job) start(cmd *exec.Cmd) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	endWithParent(cmd.SysProcAttr)
 	older := sessionIDs()
-	if err := startMarked(cmd); err != nil {
+	if err := j.control.start(cmd); err != nil {
 		return err
 	}
 	j.group = cmd.Process.Pid
-	j.control.begin(j.group)
 	j.family = ownFamily(j.group)
 	j.family.older = older
 	j.known.Store(&[]int{j.group})
@@ -116,13 +119,14 @@ func (j *Job) collect(ctx context.Context) bool {
 		case errors.Is(err, syscall.EINTR):
 		case pid == 0:
 			return false
+		case pid == j.control.witness.pid:
+			j.control.witnessChanged(status)
 		case err == nil && pid != j.group: // another child, such as an orphaned process
 		case status.Stopped():
 			j.control.programStopped(ctx, status.StopSignal())
 		default:
-			hadTerminal := j.control.programEnded()
 			j.status = status
-			j.ctrlC = hadTerminal && status.Signal() == syscall.SIGINT
+			j.fromTerminal = j.control.programEnded(status)
 			close(j.ended)
 			return true
 		}
@@ -150,24 +154,18 @@ func (j *Job) HasEnded() bool {
 func (j *Job) Status() syscall.WaitStatus { return j.status }
 
 // Protected returns the name of a process of the job that the caller is not permitted to kill, because that process
-// runs as another user. It returns "" if there is none. On systems other than Linux, it returns "" as long as the
-// caller is permitted to kill at least one process of the group.
+// runs as another user. It returns "" if there is none. On systems other than Linux, it examines only the program, and
+// its group as a whole.
 func (j *Job) Protected() string { return protected(j.group) }
 
 // Close returns the terminal to this process's group if a group of the job was left in the foreground, as after `set -m`.
 // Call Close after the program has ended. Close ends no process of the job.
-//
-// If Ctrl-C has ended the program, Close also interrupts any shell script that is waiting for this process. That signal
-// must not come earlier, because this process receives it too, and would forward it to the job.
 func (j *Job) Close() {
 	j.known.Store(new([]int))
 	close(j.closing)
 	<-j.done
 	if j.front != 0 {
 		j.control.terminal.reclaimFrom(j.front)
-	}
-	if j.ctrlC {
-		syscall.Kill(0, syscall.SIGINT)
 	}
 }
 

@@ -10,17 +10,20 @@ import "syscall"
 // signal. If the parent exits instead, [Job.Poll] sends that group a missed SIGTERM, or the SIGINT that has ended the
 // program.
 type signals struct {
+	forwarded map[syscall.Signal]bool // the arguments of Signal
+
 	terminated   bool              // Terminate was called
 	elders       map[identity]bool // the processes that ran at the last SIGTERM
 	unterminated map[int]bool      // the groups that the last SIGTERM has left out
 
-	uninterrupted   map[int]bool // the groups that the last SIGINT has left out
+	uninterrupted   map[int]bool // the groups that the last SIGINT has left out; nil before the first one
 	passedOn        bool         // the SIGINT that has ended the program was sent to the remaining groups
 	interruptedLate bool         // a SIGINT was sent after the program's end
 }
 
 // Signal sends a signal to the processes of the job, once. For SIGTERM, use Terminate.
 func (j *Job) Signal(s syscall.Signal) {
+	j.sent.forwarded[s] = true
 	late := j.HasEnded()
 	skipped := make(map[int]bool)
 	for _, g := range j.family.groups() {
@@ -79,8 +82,9 @@ func (j *Job) passOnInterrupt(groups []group) {
 		return
 	}
 	j.sent.passedOn = true
+	allMissed := j.fromTerminal == syscall.SIGINT && j.sent.uninterrupted == nil
 	for _, g := range groups {
-		missed := j.ctrlC || j.sent.uninterrupted[g.id]
+		missed := allMissed || j.sent.uninterrupted[g.id]
 		if missed && g.id != j.group && g.needsSignals() {
 			g.signal(syscall.SIGINT)
 		}

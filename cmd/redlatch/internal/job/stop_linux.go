@@ -1,6 +1,7 @@
 package job
 
 import (
+	"os/signal"
 	"sync"
 	"syscall"
 	"unsafe"
@@ -37,6 +38,12 @@ func (inherited stopper) stop(target int, s syscall.Signal) bool {
 	handler, _ := swapAction(s, &original)
 	defer swapAction(s, &handler)
 	return stopBy(func() { syscall.Kill(target, s) })
+}
+
+// dieAt makes s kill this process. Without Go's handler, Linux fixes the exit status at the moment when s is sent.
+func dieAt(s syscall.Signal) {
+	signal.Reset(s) // in case swapAction fails
+	swapAction(s, &action{})
 }
 
 // swapAction returns the action for a signal, and replaces it unless next is nil. It fails on MIPS, which has more signals.

@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 )
 
 // A terminal is the controlling terminal of this process. The methods of a nil terminal do nothing.
@@ -51,12 +52,18 @@ func (t *terminal) setForeground(group int) {
 	}
 }
 
-// reclaimFrom moves this process's group to the foreground in place of the given group. It returns false if the given
-// group is not in the foreground. This process must ignore SIGTTOU.
-func (t *terminal) reclaimFrom(group int) bool {
-	if t.group() != group {
-		return false
+// reclaimFrom moves this process's group to the foreground if the given group is there. This process must ignore SIGTTOU.
+func (t *terminal) reclaimFrom(group int) {
+	if t.group() == group {
+		t.setForeground(ownGroup())
 	}
-	t.setForeground(ownGroup())
-	return true
+}
+
+// settings returns the settings that stty(1) shows, or the zero value if the terminal is closed. t must not be nil.
+func (t *terminal) settings() term.State {
+	state, err := term.GetState(int(t.file.Fd()))
+	if err != nil {
+		return term.State{}
+	}
+	return *state
 }

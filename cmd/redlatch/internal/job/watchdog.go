@@ -58,7 +58,7 @@ func (w *Watchdog) update(change func()) {
 	if !w.deadline.IsZero() {
 		until = w.deadline.UnixNano() // send wall-clock time, which is the same in both processes
 	}
-	// New fields go to the end, because an upgrade can replace the executable before the watchdog starts.
+	// New fields go to the end, because without /proc, the watchdog can come from a newer release.
 	order := fmt.Sprint(w.family.group, until, w.family.session, w.family.parentGroup, w.family.mark)
 	for _, id := range w.known {
 		order += fmt.Sprint(" ", id)

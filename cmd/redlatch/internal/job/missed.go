@@ -1,0 +1,64 @@
+//go:build unix
+
+package job
+
+import (
+	"slices"
+	"syscall"
+)
+
+// While the program's group has the terminal, the peers and the other groups of the job miss the terminal's signals. This
+// file finds out which signal they have missed. For Ctrl-Z, see [control.passOnCtrlZ].
+
+// MissedSignal returns the signal that the terminal has sent to the program instead of this process's group: SIGINT after
+// Ctrl-C, SIGHUP after the terminal was closed, or else 0. Call MissedSignal only after the program has ended.
+func (j *Job) MissedSignal() syscall.Signal {
+	if j.sent.forwarded[j.fromTerminal] { // this process was the sender, or has received the signal too
+		return 0
+	}
+	return j.fromTerminal
+}
+
+// statusTimedOut is the exit status of timeout(1) after it has signalled its own group, maybe with SIGINT.
+const statusTimedOut = 124
+
+// terminalSignal returns the signal that the terminal seems to have sent to a program that has ended with status, or 0.
+func (c *control) terminalSignal(status syscall.WaitStatus, hadTerminal bool) syscall.Signal {
+	switch {
+	case hadTerminal && status.Signal() == syscall.SIGINT:
+		return syscall.SIGINT
+	case c.witness.killedBy == syscall.SIGHUP && c.terminal.group() == 0:
+		return syscall.SIGHUP
+	case c.witness.killedBy != syscall.SIGINT, status.ExitStatus() == statusTimedOut:
+		return 0
+	case c.interactive && status.ExitStatus() == 0: // Ctrl-C has only cancelled a line or a query
+		return 0
+	}
+	return syscall.SIGINT
+}
+
+// A CtrlC is a SIGINT that the program's group has received.
+type CtrlC struct {
+	elders []int // the IDs of processes that are older than the signal
+}
+
+// CtrlC returns a channel that reports the first Ctrl-C if the job has a witness. Pass the value to PassOn.
+func (j *Job) CtrlC() <-chan CtrlC { return j.control.ctrlC }
+
+// PassOn sends a Ctrl-C to the other groups of the job, because a script that waits for timeout(1) would not end otherwise.
+// It spares new groups, which a trap might have started to clean up.
+func (j *Job) PassOn(key CtrlC) {
+	if j.sent.forwarded[syscall.SIGINT] || j.sent.passedOn {
+		return
+	}
+	j.sent.uninterrupted = make(map[int]bool)
+	for _, g := range j.family.groups() {
+		switch {
+		case g.id == j.group:
+		case g.needsSignals() && slices.Contains(key.elders, g.id):
+			g.signal(syscall.SIGINT)
+		default:
+			j.sent.uninterrupted[g.id] = true
+		}
+	}
+}
