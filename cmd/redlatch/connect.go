@@ -62,12 +62,12 @@ func (c *connection) add(flags *pflag.FlagSet) {
 	c.flags, c.values = flags, make(map[string]*[]string)
 	for _, f := range []struct{ name, usage string }{
 		{"redis", "the Redis or Valkey `servers`, separated by commas (default " + defaultServer + ")"},
-		{"from", "the old `servers`, while clients move to the new servers in --to"},
-		{"to", "the new `servers`, while clients move from the old servers in --from"},
+		{"from", "the old `servers`, during a move to --to"},
+		{"to", "the new `servers`, during a move from --from"},
 		{"password-file", "the `file` that contains the password, for servers whose URL has none"},
 		{"cacert", "use TLS, and trust the certificate authorities in this PEM `file` (default for rediss://: those of the system)"},
 		{"cert", "use TLS with the client certificate in this PEM `file`"},
-		{"key", "the PEM `file` with the unencrypted private key for --cert (default: the file of --cert)"},
+		{"key", "the PEM `file` with the unencrypted private key (default: the file of --cert)"},
 		{"node-timeout", "limit each request to a server to this many `seconds` (default, or with 0: 3, and longer for a renewal)"},
 	} {
 		c.values[f.name] = flags.StringArray(f.name, nil, f.usage)

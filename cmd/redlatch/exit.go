@@ -20,12 +20,11 @@ const (
 	statusNotFound = 127
 )
 
-// runStatuses is the part of the manual of redlatch run that lists the exit statuses.
+// runStatuses is the part of the help and the manual of redlatch run that lists the exit statuses.
 const runStatuses = `Exit status:
 
-Redlatch returns the exit status of the command. If a signal has ended the
-command, the exit status is 128 plus the number of the signal. If redlatch
-itself fails, the exit status is
+Redlatch returns the exit status of the command, or 128 plus the number of the
+signal that has ended it. If redlatch itself fails, the exit status is
 
       1    another client holds the lock, with -n or -w; -E changes this status
      64    invalid flags or arguments

@@ -40,6 +40,12 @@ func init() {
 	})
 }
 
+// withShortHelp returns the help template of a command whose description is too long for --help. That flag shows the
+// template short, while redlatch help COMMAND shows the whole description.
+func withShortHelp(short string) string {
+	return `{{if .Flags.Changed "help"}}` + short + `{{else}}` + helpTemplate + `{{end}}`
+}
+
 // paragraphs splits the description of a command into its first paragraph and the rest. The rest is empty or begins
 // with a blank line.
 func paragraphs(cmd *cobra.Command) (first, others string) {

@@ -44,21 +44,22 @@ func newRun() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "run [flags] NAME [--] COMMAND [ARGUMENT...]",
 		Short:   "Run a command while redlatch holds a lock",
-		Long:    runHelp,
+		Long:    runManual,
 		Example: runExamples,
 		RunE:    func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
+	cmd.SetHelpTemplate(withShortHelp(runHelp))
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.SetInterspersed(false) // flags after COMMAND are passed to COMMAND
-	flags.BoolVarP(&f.nonblock, "nonblock", "n", false, "fail at once if another client holds the lock")
+	flags.BoolVarP(&f.nonblock, "nonblock", "n", false, "fail at once if the lock is held")
 	flags.VarP(&f.wait, "wait", "w", "wait for a holder for at most this many `seconds` (default: no limit)")
 	flags.VarP(&integer{&f.conflict, 0, 255}, "conflict-exit-code", "E", "the exit `status` if another client holds the lock")
 	flags.StringVarP(&f.shell, "command", "c", "", "run this `text` with sh -c")
-	flags.BoolVarP(&f.shared, "shared", "s", false, "hold the lock as a reader, together with other readers")
+	flags.BoolVarP(&f.shared, "shared", "s", false, "run as a reader, beside other readers")
 	flags.Var(&integer{&f.permits, 1, pool.MaxPermits}, "permits", "let this `number` of commands run at the same time, up to 1024")
 	flags.Var(&f.grace, "grace", "wait this many `seconds` between SIGTERM and SIGKILL, and for processes that outlive the command")
-	flags.Var(&f.expiry, "expiry", "the lock expires after this many `seconds` unless redlatch renews it")
+	flags.Var(&f.expiry, "expiry", "unless it is renewed, the lock expires after this many `seconds`")
 	flags.Var(&f.minHold, "min-hold", "if the command succeeds, keep the lock for at least this many `seconds` (default 0)")
 	flags.Var(&f.maxHold, "max-hold", "end the command after this many `seconds` (default: no limit)")
 	flags.Var(&f.guard, "restart-guard", "after a restart or a failover, a server grants no locks for this many `seconds` (default: no guard)")

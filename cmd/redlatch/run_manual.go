@@ -1,0 +1,156 @@
+//go:build unix
+
+package main
+
+// runManual is the full description of redlatch run, for its manual page and for redlatch help run.
+const runManual = `Run waits for the lock NAME, runs the command, and releases the lock when the
+command has ended. So the command runs on one machine at a time.
+
+A duration is a number of seconds, such as 90 or 0.5, or has units, such as
+500ms, 1m30s, 1d12h or 1w. A day is 24 hours.
+
+The command:
+
+The command runs in its own process group, and without a shell unless you use -c
+or a script without #!. If PATH is not set, redlatch searches /usr/local/bin,
+/usr/bin and /bin.
+
+Redlatch holds the lock until all processes of the command have ended. On Linux,
+they include those in other process groups, as below timeout(1) or set -m. On
+other systems, they are only the command's own group.
+
+When the command has exited, its other processes have the time of --grace to end
+by themselves. Then they receive SIGTERM, and SIGKILL after another --grace, and
+redlatch names one of them. The command keeps its exit status, even if the lock
+is lost or --max-hold passes meanwhile. Only a SIGINT in that wait makes the
+status 130.
+
+The environment of the command contains these variables:
+
+    REDLATCH_NAME     the name of the lock
+    REDLATCH_FENCE    a fencing token: a number that is greater for each new
+                      holder of the lock; not set with --no-fence or --shared
+    REDLATCH_PERMIT   the number of the permit, from 0 to K-1; 0 without
+                      --permits
+    REDLATCH_VALUE    the value that identifies this holder on the servers
+    REDLATCH_UNTIL    the time at which the lock expires unless redlatch renews
+                      it, in seconds since 1970
+
+For the fencing token, the servers must let scripts call TIME. Otherwise,
+redlatch exits at once with the status 69, unless you use --no-fence.
+
+Redlatch removes the passwords of the servers from the environment of the
+command. If the command itself uses redlatch, set REDLATCH_PASSWORD_FILE, which
+redlatch does not remove.
+
+Signals:
+
+Redlatch forwards INT, TERM, HUP and QUIT to the command's processes, and USR1
+and USR2 to the command's own process. It drops the immediate copy of a signal
+that timeout(1) sends. After a SIGTERM, it waits for the processes that ran at
+that time, until the lock is lost or --max-hold has passed. Younger processes
+then have the time of --grace. In a systemd unit, set KillMode=mixed, or the
+processes receive SIGTERM from both systemd and redlatch.
+
+The terminal:
+
+The command has the terminal from the start if its caller only waits for it: at
+a prompt, in a script or a Makefile, or before "| tee". Ctrl-C then reaches the
+command first. If the command fails after Ctrl-C, redlatch interrupts the caller
+too, so that a script or a loop stops.
+
+In other pipelines and below make -j, the command begins in the background, and
+receives the terminal when it reads from it. A tool that finds itself in the
+background may skip its prompt. To prevent that, begin the command with stty:
+
+    redlatch run deploy -c '
+      stty "$(stty -g </dev/tty)" </dev/tty; ./deploy.sh' | logger
+
+Processes that redlatch cannot end:
+
+A daemon that calls setsid continues without the lock. So does a job behind a
+client such as docker exec, kubectl exec or ssh, which outlives that client. Run
+redlatch on the far side instead.
+
+Only root can kill the processes of another user, so use "sudo redlatch run NAME
+COMMAND" instead of "redlatch run NAME sudo COMMAND". Such a process keeps the
+lock until it ends, or for a while after --max-hold. But if the command has
+exited by itself and the process is in another process group, redlatch names the
+process and releases the lock.
+
+Waiting:
+
+Redlatch waits for a holder silently, except on a terminal. It reports the
+restart guard and failing servers on stderr. Without --permits, it also reports
+a key that never expires, a long --min-hold, and a nested run.
+
+Do not nest runs for one lock, because the inner run waits for the outer one.
+Even a reader inside a reader does so if a writer waits between them.
+
+Expiry and loss:
+
+While the command runs, redlatch renews the lock. If the lock is about to
+expire, or was lost, the command's processes receive SIGTERM, and SIGKILL after
+--grace. With the defaults, a command survives an outage of the servers of about
+13 seconds. If it needs more time to stop, raise --grace and --expiry together.
+Redlatch rejects an expiry that is too short for --grace or --node-timeout.
+
+If redlatch itself is killed, its watchdog kills the command's processes.
+
+Readers and permits:
+
+` + sharedHelp + `
+
+With --permits K, up to K commands run at the same time. Each permit is a lock
+of its own, with its own fencing tokens and its own --min-hold. Permit 0 is the
+plain lock. If hosts use different numbers, the greatest one is the limit.
+
+Restarts and failovers:
+
+A server that has lost a key can grant the lock to a second holder. To prevent
+that, give all clients of the lock --start-delay or --restart-guard. The time
+must cover their longest --expiry, plus the time for which an old master keeps
+serving after a failover. To test a value, pass it to redlatch check.
+
+With --start-delay, redlatch holds the lock for that time before it starts the
+command. -n, -w and --max-hold do not count the delay. --min-hold counts it, but
+the delay does not protect a retained lock. A signal during the delay releases
+the lock, and redlatch exits with 128 plus the number of the signal.
+
+--restart-guard must also cover the longest --min-hold. The guard needs INFO and
+TIME in scripts, and on a Redis Cluster a NAME with the hash tag {redlatch}, as
+in app:{redlatch}:report. Its waiting period begins when a client first uses the
+guard on a new, restarted or promoted server. With -n, that first run fails with
+the status 69, even if the restart was long ago. To avoid this, run redlatch
+check with the same --restart-guard every minute.
+
+` + flockHelp + `
+
+` + connectHelp + `
+
+` + runStatuses
+
+// runExamples contains the examples in the manual of redlatch run.
+const runExamples = `  # Wait for the lock, and then run the script.
+  redlatch run nightly-report -- ./report.sh
+
+  # Do not wait, and exit with 99 if another machine runs the script.
+  redlatch run -n -E 99 nightly-report -- ./report.sh
+
+  # Run once, although the crontabs of several hosts start it
+  # every 10 minutes.
+  redlatch run -n -E 0 --min-hold 300 clean-up -- ./clean-up.sh
+
+  # Run one migration at a time, even through a failover
+  # of a Redis Cluster.
+  redlatch run --start-delay 38 schema -- ./migrate.sh
+
+  # Run beside other readers, but never beside a run without -s.
+  redlatch run -s catalog -- ./read.sh
+
+  # Run on at most three machines at a time.
+  redlatch run --permits 3 export -- ./export.sh
+
+  # Wait for 10 seconds at most, and use a shell.
+  redlatch run -w 10 backup \
+    -c 'pg_dump shop > shop.sql && gzip -f shop.sql'`
