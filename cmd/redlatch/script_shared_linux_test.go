@@ -61,43 +61,36 @@ func suspend(program, resume string) action {
 func awaitPrompt(_ *host, s *terminalSession) { s.waitFor("asks") }
 
 var scenes = []scene{
-	{"a pager", `$lock sh work | sh pager`, []action{answer}, "word\nfinished\n"},
 	{"a pager of stderr", `$lock sh work 2>&1 >/dev/null | sh pager`, []action{answer}, "word\nfinished\n"},
 	{"a pager in a script", `sh -c '$lock sh work | sh pager'`, []action{answer}, "word\nfinished\n"},
 	{"a pager of a job below timeout", `sh -c '$lock timeout 600 sh work | sh pager'`, []action{answer}, "word\nfinished\n"},
-	{"a pager after a prompt", `$lock sh -c 'sh secret; sh work' | sh pager`, []action{answer, answer}, "word\nword\nfinished\n"},
 	{"a prompt after a prompt", `$lock sh -c 'sh secret; sh work' | { until [ -e began ]; do sleep 0.01; done; sh ask; touch finish; }`, []action{answer, answer}, "word\nword\nfinished\n"},
 	{"a prompt beside a background run", `bash -c '$lock sh work & sh pager </dev/null; wait'`, []action{answer}, "word\nfinished\n"},
 	{"a prompt after a run", `sh -c '$lock sh ask; sh ask'`, []action{answer, answer}, "word\nword\n"},
 
 	{"Ctrl-C beside a background run", `bash -c '$lock sh work & wait; echo unreached >>log'`, []action{begin, press(ctrlC), finish}, "finished\n"},
 	{"Ctrl-C below xargs", `seq 2 | xargs -n 1 $lock sh deploy`, []action{begin, press(ctrlC)}, "host 1\n"},
-	{"Ctrl-C in a loop of sh", `sh -c 'for i in 1 2; do $lock sh deploy $i; done'`, []action{begin, press(ctrlC)}, "host 1\n"},
-	{"Ctrl-C in a loop of bash", `bash -c 'for i in 1 2; do $lock sh deploy $i; done'`, []action{begin, press(ctrlC)}, "host 1\n"},
 	{"Ctrl-C at a prompt in a loop", `bash -c 'for i in 1 2; do $lock sh ask; echo unreached >>log; done'`, []action{awaitPrompt, press(ctrlC)}, ""},
-	{"Ctrl-C in a typed loop", `for i in 1 2; do $lock sh ask; echo unreached >>log; done`, []action{awaitPrompt, press(ctrlC)}, ""},
 	{
 		"a trap that uses the terminal after its caller has ended",
 		`echo 1 | xargs $lock bash tidy | cat`,
 		[]action{begin, press(ctrlC), awaitShell, finish}, "host 1\ntidied\n",
 	},
 
-	{"a password", `$lock sh secret`, []action{answer}, "word\n"},
-	{"a password in a script", `sh -c '$lock sh secret; true'`, []action{answer}, "word\n"},
-	{"a password in a pipeline", `$lock sh secret | cat`, []action{answer}, "word\n"},
 	{"a password in a command substitution", `sh -c 'trap "" TSTP TTIN TTOU; x=$($lock sh secret)'`, []action{answer}, "word\n"},
 	{"a password below timeout", `sh -c '$lock timeout --foreground 600 sh secret; true'`, []action{answer}, "word\n"},
+	{"a password below timeout before a pipe", `sh -c '$lock timeout --foreground 600 sh secret | cat'`, []action{answer}, "word\n"},
 	{"a password below blocked signals", `sh -c '$lock env --block-signal=TTIN,TTOU xargs -a words env --default-signal; true'`, []action{answer}, "word\n"},
-	{"a password in a nested run", `sh -c '$lock $inner sh secret; true'`, []action{answer}, "word\n"},
+	{"a password below blocked signals before a pipe", `sh -c '$lock env --block-signal=TTIN,TTOU xargs -a words env --default-signal | cat'`, []action{answer}, "word\n"},
 	{"an editor", `$lock sh editor`, []action{answer}, "word\n"},
 	{"an editor in a script", `sh -c '$lock sh editor; true'`, []action{answer}, "word\n"},
+	{"an editor in a script before a pipe", `sh -c '$lock sh editor | cat'`, []action{answer}, "word\n"},
 
-	// Dash can miss Ctrl-Z while it starts a process, so these jobs use bash.
-	{"Ctrl-Z", `$lock bash work`, []action{begin, suspend("sh work", "fg"), finish}, "finished\n"},
-	{"Ctrl-Z in a script", `sh -c '$lock bash work; true'`, []action{begin, suspend("sh work", "fg"), suspend("sh work", "fg"), finish}, "finished\n"},
-	{"Ctrl-Z in a pipeline", `$lock bash work | cat`, []action{begin, suspend("sh work", "fg"), finish}, "finished\n"},
+	// Dash can miss Ctrl-Z while it starts a process, so this job uses bash.
 	{"Ctrl-Z and bg", `sh -c '$lock bash work; true'`, []action{begin, suspend("sh work", "bg"), finish}, "finished\n"},
+	{"Ctrl-Z and bg before a pipe", `sh -c '$lock bash work | cat'`, []action{begin, suspend("sh work", "bg"), finish}, "finished\n"},
 	{"Ctrl-Z at a prompt in a script", `sh -c '$lock sh ask; true'`, []action{awaitPrompt, suspend("sh ask", "fg"), press("word\n")}, "word\n"},
+	{"Ctrl-Z at a prompt in a script before a pipe", `sh -c '$lock sh ask | cat'`, []action{awaitPrompt, suspend("sh ask", "fg"), press("word\n")}, "word\n"},
 }
 
 // awaitShell waits until the interactive shell has the terminal.
@@ -106,8 +99,8 @@ func awaitShell(h *host, s *terminalSession) { h.awaitForeground(s, "bash --norc
 func TestScenesBesideFlock(t *testing.T) {
 	for _, scene := range scenes {
 		for name, locks := range map[string]string{
-			"flock":    `lock="flock lock" inner="flock inner"`,
-			"redlatch": `lock="` + patient + `" inner="$redlatch run inner"`,
+			"flock":    `lock="flock lock"`,
+			"redlatch": `lock="` + patient + `"`,
 		} {
 			t.Run(scene.name+" with "+name, func(t *testing.T) {
 				t.Parallel()
@@ -139,13 +132,11 @@ func (h *host) awaitIdle() {
 	h.await("the end of the command line", func() bool { return len(h.processes()) == 1 })
 }
 
-// The only process of a shell's job has the terminal without asking, because programs such as git show their progress only
-// in the foreground.
-func TestTerminalOfSingleCommand(t *testing.T) {
-	h := newHost(t, sceneFiles)
-	s := h.shell("")
-	s.typeText(patient + "sh work\n")
-	h.awaitForeground(s, "sh work")
+// withAndWithoutTerminal runs a test twice. A script appends pipe to its run, so that the command begins once with the
+// terminal, and once in the background.
+func withAndWithoutTerminal(t *testing.T, test func(t *testing.T, pipe string)) {
+	t.Run("with the terminal", func(t *testing.T) { test(t, "") })
+	t.Run("beside the terminal", func(t *testing.T) { test(t, " | cat") })
 }
 
 // A command that handles Ctrl-C and succeeds keeps its status, and the calling script continues.
@@ -172,23 +163,27 @@ func TestTerminalInterruptOfWaitingScript(t *testing.T) {
 
 // Without a shell that could resume the script, Ctrl-Z only pauses the command.
 func TestTerminalSuspendWithoutShell(t *testing.T) {
-	h := newHost(t, map[string]string{"script": `trap 'touch resumed' CONT; echo ready; until [ -e resumed ]; do :; done`})
-	s := h.terminal(patient + "sh script; exit 3")
-	s.waitFor("ready")
-	s.typeText(ctrlZ)
-	s.wantExit("exit status 3")
+	withAndWithoutTerminal(t, func(t *testing.T, pipe string) {
+		h := newHost(t, map[string]string{"script": `trap 'touch resumed' CONT; echo ready; until [ -e resumed ]; do :; done`})
+		s := h.terminal(patient + "sh script" + pipe + "; exit 3")
+		s.waitFor("ready")
+		s.typeText(ctrlZ)
+		s.wantExit("exit status 3")
+	})
 }
 
 // If Ctrl-Z does not stop the command, redlatch keeps running, and releases the lock while the calling script is stopped.
 func TestTerminalSuspendThatIsIgnored(t *testing.T) {
-	h := newHost(t, map[string]string{"script": `trap 'over=yes' TSTP; echo ready; until [ $over ] && [ -e finish ]; do :; done`})
-	s := h.shell("")
-	s.typeText(`sh -c '` + patient + `sh script; true'` + "\n")
-	s.waitFor("ready")
-	s.typeText(ctrlZ)
-	s.waitFor("Stopped")
-	h.touch("finish")
-	h.await("the release", func() bool { return !h.server.Exists("job") })
+	withAndWithoutTerminal(t, func(t *testing.T, pipe string) {
+		h := newHost(t, map[string]string{"script": `trap 'over=yes' TSTP; echo ready; until [ $over ] && [ -e finish ]; do :; done`})
+		s := h.shell("")
+		s.typeText(`sh -c '` + patient + `sh script` + pipe + `; true'` + "\n")
+		s.waitFor("ready")
+		s.typeText(ctrlZ)
+		s.waitFor("Stopped")
+		h.touch("finish")
+		h.await("the release", func() bool { return !h.server.Exists("job") })
+	})
 }
 
 // If Ctrl-Z does not stop the command, the rest of its pipeline continues too, because the shell keeps waiting.
@@ -203,20 +198,22 @@ func TestTerminalSuspendOfPipelineThatIsIgnored(t *testing.T) {
 
 // If Ctrl-Z stops only a child of the command, fg resumes that child.
 func TestTerminalSuspendOfChild(t *testing.T) {
-	h := newHost(t, map[string]string{"script": "trap : TSTP; bash work", "work": sceneFiles["work"]})
-	s := h.shell("")
-	s.typeText(`sh -c '` + patient + `sh script; true'` + "\n")
-	h.awaitFile("began")
-	s.typeText(ctrlZ)
-	s.waitFor("Stopped")
-	h.await("a stopped child", func() bool {
-		stopped, _ := h.states("bash work")
-		return stopped > 0
+	withAndWithoutTerminal(t, func(t *testing.T, pipe string) {
+		h := newHost(t, map[string]string{"script": "trap : TSTP; bash work", "work": sceneFiles["work"]})
+		s := h.shell("")
+		s.typeText(`sh -c '` + patient + `sh script` + pipe + `; true'` + "\n")
+		h.awaitFile("began")
+		s.typeText(ctrlZ)
+		s.waitFor("Stopped")
+		h.await("a stopped child", func() bool {
+			stopped, _ := h.states("bash work")
+			return stopped > 0
+		})
+		s.typeText("fg\n")
+		h.touch("finish")
+		h.awaitIdle()
+		h.want("log", "finished\n")
 	})
-	s.typeText("fg\n")
-	h.touch("finish")
-	h.awaitIdle()
-	h.want("log", "finished\n")
 }
 
 // A run ends although its command reads from the terminal after the shell that could resume it has exited.
@@ -231,15 +228,17 @@ func TestTerminalOfDisownedRun(t *testing.T) {
 	}
 }
 
-// A command learns the new size of the window, although it does not have the terminal.
+// A command learns the new size of the window, even if it does not have the terminal.
 func TestTerminalResize(t *testing.T) {
-	h := newHost(t, map[string]string{"script": `trap 'exit 3' WINCH; echo ready; while :; do sleep 0.01; done`})
-	s := h.terminal(patient + "sh script; exit $?")
-	s.waitFor("ready")
-	if err := pty.Setsize(s.terminal, &pty.Winsize{Rows: 30, Cols: 100}); err != nil {
-		t.Fatal(err)
-	}
-	s.wantExit("exit status 3")
+	withAndWithoutTerminal(t, func(t *testing.T, pipe string) {
+		h := newHost(t, map[string]string{"script": `trap 'exit 3' WINCH; echo ready; while :; do sleep 0.01; done`})
+		s := h.terminal(patient + "sh script" + pipe + "; exit ${PIPESTATUS[0]}")
+		s.waitFor("ready")
+		if err := pty.Setsize(s.terminal, &pty.Winsize{Rows: 30, Cols: 100}); err != nil {
+			t.Fatal(err)
+		}
+		s.wantExit("exit status 3")
+	})
 }
 
 // A process that handles SIGTTOU, as sudo does, can stop itself after redlatch has continued the command. Redlatch looks for
@@ -261,10 +260,12 @@ func TestTerminalForProcessThatStopsLate(t *testing.T) {
 // Only the terminal can interrupt a process of another user, so its command receives the terminal.
 func TestTerminalInterruptOfAnotherUser(t *testing.T) {
 	skipUnlessRoot(t)
-	h := newHost(t, nil)
-	s := h.terminal(withoutKill + patient + "setpriv --reuid 65534 sleep 600; echo unreached >log")
-	h.awaitForeground(s, "sleep 600")
-	s.typeText(ctrlC)
-	s.wantExit("signal: interrupt")
-	h.want("log", "")
+	withAndWithoutTerminal(t, func(t *testing.T, pipe string) {
+		h := newHost(t, nil)
+		s := h.terminal(withoutKill + patient + "setpriv --reuid 65534 sleep 600" + pipe + "; echo unreached >log")
+		h.awaitForeground(s, "sleep 600")
+		s.typeText(ctrlC)
+		s.wantExit("signal: interrupt")
+		h.want("log", "")
+	})
 }

@@ -19,10 +19,10 @@ func TestTerminalInterruptOfWorker(t *testing.T) {
 			env --default-signal=INT sh worker & wait`,
 		"in another group": "set -m; sh worker & set +m; wait",
 	} {
-		for place, first := range map[string]string{"beside the terminal": "", "with the terminal": "stty sane; "} {
+		for place, pipe := range map[string]string{"beside the terminal": " | cat", "with the terminal": ""} {
 			t.Run(name+" "+place, func(t *testing.T) {
-				h := newHost(t, map[string]string{"script": first + script, "worker": worker})
-				s := h.terminal(patient + "bash script; echo unreached >>log")
+				h := newHost(t, map[string]string{"script": script, "worker": worker})
+				s := h.terminal(patient + "bash script" + pipe + "; echo unreached >>log")
 				s.waitFor("ready")
 				s.typeText(ctrlC)
 				s.wantExit("signal: interrupt")
