@@ -39,7 +39,12 @@ func answer(_ *host, s *terminalSession) {
 func begin(h *host, _ *terminalSession)  { h.awaitFile("began") }
 func finish(h *host, _ *terminalSession) { h.touch("finish") }
 
-func press(key string) action { return func(_ *host, s *terminalSession) { s.typeText(key) } }
+func press(key string) action {
+	return func(h *host, s *terminalSession) {
+		h.awaitWitnesses()
+		s.typeText(key)
+	}
+}
 
 // suspend presses Ctrl-Z, checks that the given program stops, and types the shell's command to resume it.
 func suspend(program, resume string) action {
@@ -71,6 +76,7 @@ var scenes = []scene{
 	{"Ctrl-C beside a background run", `bash -c '$lock sh work & wait; echo unreached >>log'`, []action{begin, press(ctrlC), finish}, "finished\n"},
 	{"Ctrl-C below xargs", `seq 2 | xargs -n 1 $lock sh deploy`, []action{begin, press(ctrlC)}, "host 1\n"},
 	{"Ctrl-C at a prompt in a loop", `bash -c 'for i in 1 2; do $lock sh ask; echo unreached >>log; done'`, []action{awaitPrompt, press(ctrlC)}, ""},
+	{"a trap that uses the terminal", `echo 1 | xargs $lock bash tidy`, []action{begin, press(ctrlC), finish}, "host 1\ntidied\n"},
 	{
 		"a trap that uses the terminal after its caller has ended",
 		`echo 1 | xargs $lock bash tidy | cat`,
@@ -179,6 +185,7 @@ func TestTerminalSuspendThatIsIgnored(t *testing.T) {
 		s := h.shell("")
 		s.typeText(`sh -c '` + patient + `sh script` + pipe + `; true'` + "\n")
 		s.waitFor("ready")
+		h.awaitWitnesses()
 		s.typeText(ctrlZ)
 		s.waitFor("Stopped")
 		h.touch("finish")
@@ -203,6 +210,7 @@ func TestTerminalSuspendOfChild(t *testing.T) {
 		s := h.shell("")
 		s.typeText(`sh -c '` + patient + `sh script` + pipe + `; true'` + "\n")
 		h.awaitFile("began")
+		h.awaitWitnesses()
 		s.typeText(ctrlZ)
 		s.waitFor("Stopped")
 		h.await("a stopped child", func() bool {

@@ -94,6 +94,20 @@ func (h *host) awaitForeground(s *terminalSession, line string) {
 	h.await(line+" in the foreground", func() bool { return h.processes()[s.foreground()] == line })
 }
 
+// awaitWitnesses waits until each witness has left its own process group for that of its command. A test can press a key
+// sooner than that. Call awaitWitnesses after the command has begun.
+func (h *host) awaitWitnesses() {
+	h.Helper()
+	h.await("the witnesses", func() bool {
+		for pid, line := range h.processes() {
+			if group, _ := syscall.Getpgid(pid); line == "witness witness" && group == pid {
+				return false
+			}
+		}
+		return true
+	})
+}
+
 // foreground returns the process group in the foreground of the terminal.
 func (s *terminalSession) foreground() (group int) {
 	conn, err := s.terminal.SyscallConn()

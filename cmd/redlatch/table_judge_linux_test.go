@@ -70,7 +70,7 @@ func (c cell) callerStatus() int {
 	switch {
 	case c.event.signal == 0:
 		return 0
-	case c.event.signal == syscall.SIGINT:
+	case c.interruptsCaller():
 		return statusAfter(syscall.SIGINT)
 	case c.caller.failure != nil:
 		return c.caller.failure(c.failedRunStatus())
@@ -89,6 +89,17 @@ func (c cell) failedRunStatus() int {
 }
 
 func statusAfter(s syscall.Signal) int { return 128 + int(s) }
+
+// interruptsCaller reports whether the event is a Ctrl-C that must end the caller.
+func (c cell) interruptsCaller() bool { return c.event.signal == syscall.SIGINT && !c.hidesCtrlC() }
+
+// hidesCtrlC describes a limit. If the job has the terminal without a witness and handles Ctrl-C, the caller receives only
+// the job's status.
+func (c cell) hidesCtrlC() bool {
+	askedLast := c.job.question != noQuestion && !c.caller.pages
+	unwatched := c.caller.alone || (c.caller.busy && askedLast)
+	return unwatched && c.handlesSignal()
+}
 
 // handlesSignal reports whether the job's handler must run exactly once.
 func (c cell) handlesSignal() bool { return c.job.cleanup == cleansAtSignal && c.cleansUp() }
@@ -110,7 +121,7 @@ func (p *cellPlay) judgeLog() {
 	p.wantFromEachJob("finished", p.count("finished"), p.event.signal == 0)
 	p.wantFromEachJob("signal", p.count("signal"), p.handlesSignal())
 	p.wantFromEachJob("cleaned", p.count("cleaned"), p.cleansUp())
-	if p.event.signal == syscall.SIGINT && p.count("next") > 0 {
+	if p.interruptsCaller() && p.count("next") > 0 {
 		p.Error("the caller has continued after Ctrl-C")
 	}
 }

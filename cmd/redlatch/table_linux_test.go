@@ -28,6 +28,7 @@ type tableCaller struct {
 	name    string
 	place   callerPlace
 	line    string
+	alone   bool          // the run is the only process of a job of the shell
 	busy    bool          // the caller does more than wait, so the job begins in the background
 	twins   bool          // two jobs run at the same time
 	pages   bool          // a pager reads the terminal while the job works
@@ -38,8 +39,8 @@ var tableCallers = []tableCaller{
 	{name: "cron", place: noTerminal, line: `sh -c '$lock bash job; sh next $?'`},
 	{name: "ci", place: noTerminal, line: `bash -o pipefail -c '$lock bash job 2>&1 | tee copy; sh next $?'`},
 	{name: "remote", place: bareTerminal, line: `sh -c '$lock bash job; sh next $?'`},
-	{name: "typed", place: typedInShell, line: `$lock bash job`},
-	{name: "loop", place: typedInShell, line: `for _ in once; do $lock bash job; sh next $?; done`},
+	{name: "typed", place: typedInShell, alone: true, line: `$lock bash job`},
+	{name: "loop", place: typedInShell, alone: true, line: `for _ in once; do $lock bash job; sh next $?; done`},
 	{name: "bash", place: typedInShell, line: `bash -c '$lock bash job; sh next $?'`},
 	{name: "sh", place: typedInShell, line: `sh -c '$lock bash job; sh next $?'`},
 	{name: "impatient", place: typedInShell, line: `bash impatient $lock bash job`},

@@ -40,6 +40,7 @@ func (c cell) play(t *testing.T) {
 		p.reply("pages", "paged")
 	}
 	p.awaitGate("works", atWork)
+	p.awaitWitnesses()
 	p.wantHeld()
 
 	c.event.cause(p)
