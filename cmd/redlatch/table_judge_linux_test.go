@@ -61,7 +61,12 @@ func (p *cellPlay) awaitNoProcess() {
 }
 
 func (p *cellPlay) judgeStatus(got int) {
-	if want := p.callerStatus(); got != want {
+	want := p.callerStatus()
+	// If SIGINT arrives just as make collects its child, the signal handler of make fails with this message.
+	if p.interruptsCaller() && strings.Contains(p.output(), "wait: No child processes") {
+		want = failureOfMake(want)
+	}
+	if got != want {
 		p.Errorf("got the status %d, want %d", got, want)
 	}
 }

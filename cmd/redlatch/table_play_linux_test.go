@@ -88,7 +88,7 @@ func (p *cellPlay) gate(name string) (open func()) {
 // call starts the caller.
 func (p *cellPlay) call() {
 	run := "$redlatch run " + p.flags()
-	variables := fmt.Sprintf(`MAKEFLAGS= MAKELEVEL= run="%s" lock="%[1]s job" twin="%[1]s twin" inner="%[1]s inner"`, run)
+	variables := fmt.Sprintf(`LC_ALL=C MAKEFLAGS= MAKELEVEL= run="%s" lock="%[1]s job" twin="%[1]s twin" inner="%[1]s inner"`, run)
 	switch p.caller.place {
 	case noTerminal:
 		p.start(fmt.Sprintf(`export %s; exec >stderr 2>&1; %s; echo "%s"`, variables, p.caller.line, statusMark))
