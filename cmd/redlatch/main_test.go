@@ -201,10 +201,10 @@ func TestManual(t *testing.T) {
 		if (err == nil) != want {
 			t.Errorf("redlatch%s: %v", name, err)
 		}
-		if want && name != "" && !strings.Contains(string(text), `\fB\-\-node\-timeout seconds\fP`) {
+		if want && name != "" && !strings.Contains(string(text), `\fB--node-timeout\fP`) {
 			t.Errorf("the page of redlatch%s does not list --node-timeout", name)
 		}
-		if name == "-run" && !strings.Contains(string(text), `\fB124\fP`+"\n"+`the command was ended after \-\-max\-hold`) {
+		if name == "-run" && !strings.Contains(string(text), "124    the command was ended after --max-hold") {
 			t.Errorf("the page of redlatch run does not list the exit statuses:\n%s", text)
 		}
 	}

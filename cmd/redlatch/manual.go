@@ -1,17 +1,13 @@
 package main
 
 import (
-	"cmp"
-	"fmt"
 	"os"
-	"path/filepath"
-	"strconv"
+	"regexp"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
-
-	"github.com/redlatch/redlatch/cmd/redlatch/internal/manpage"
+	"github.com/spf13/cobra/doc"
+	"github.com/spf13/pflag"
 )
 
 func newManual() *cobra.Command {
@@ -29,55 +25,26 @@ func newManual() *cobra.Command {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err
 			}
-			date, err := manualDate()
-			if err != nil {
-				return err
+			root := cmd.Root()
+			root.DisableAutoGenTag = true
+			for _, sub := range root.Commands() {
+				prepareManual(sub)
 			}
-			return writePages(args[0], cmd.Root(), date)
+			return doc.GenManTree(root, &doc.GenManHeader{Section: "1", Manual: "Redlatch", Source: "redlatch " + versionOf()}, args[0])
 		},
 	}
 }
 
-// manualDate returns the date of the pages, which a reproducible build sets in SOURCE_DATE_EPOCH.
-func manualDate() (time.Time, error) {
-	epoch := os.Getenv("SOURCE_DATE_EPOCH")
-	if epoch == "" {
-		return time.Now(), nil
-	}
-	unix, err := strconv.ParseInt(epoch, 10, 64)
-	if err != nil {
-		return time.Time{}, fmt.Errorf("invalid SOURCE_DATE_EPOCH %q: use the seconds since 1970", epoch)
-	}
-	return time.Unix(unix, 0).UTC(), nil
-}
+// helpHeading matches a heading in a help text: a paragraph of a few words that ends in a colon, and introduces no table.
+var helpHeading = regexp.MustCompile(`\n\n(\w+( \w+){0,4}):\n\n\b`)
 
-// writePages writes the pages of cmd and of its visible subcommands to dir. It avoids cobra's generator, which reads the
-// help as Markdown, and shows false defaults such as --wait=0.
-func writePages(dir string, cmd *cobra.Command, date time.Time) error {
-	cmd.InitDefaultHelpFlag()
-	page := manpage.Page{
-		Name:        pageName(cmd),
-		Summary:     cmd.Short,
-		Source:      "redlatch " + versionOf(),
-		Date:        date,
-		Synopsis:    cmd.UseLine(),
-		Description: cmp.Or(cmd.Long, cmd.Short),
-		Options:     cmd.LocalFlags().FlagUsages(),
-		Examples:    cmd.Example,
-	}
-	if cmd.HasParent() {
-		page.SeeAlso = append(page.SeeAlso, pageName(cmd.Parent()))
-	}
-	for _, sub := range cmd.Commands() {
-		if !sub.IsAvailableCommand() {
-			continue
+// prepareManual adapts the help of cmd to cobra's generator, which reads Markdown, and shows a flag with its initial value.
+func prepareManual(cmd *cobra.Command) {
+	cmd.Long = helpHeading.ReplaceAllString(cmd.Long, "\n\n### $1\n\n")
+	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
+		if flag.DefValue == "0" || flag.DefValue == "[]" { // --wait=0 is not the default
+			name, _ := pflag.UnquoteUsage(flag)
+			flag.DefValue = strings.ToUpper(name)
 		}
-		page.SeeAlso = append(page.SeeAlso, pageName(sub))
-		if err := writePages(dir, sub, date); err != nil {
-			return err
-		}
-	}
-	return os.WriteFile(filepath.Join(dir, page.Name+".1"), page.Roff(), 0o666)
+	})
 }
-
-func pageName(cmd *cobra.Command) string { return strings.ReplaceAll(cmd.CommandPath(), " ", "-") }
