@@ -24,18 +24,21 @@ func startCaller(t *testing.T, files map[string]string) (*host, *terminalSession
 	return h, s
 }
 
-// awaitWatchedCommand waits until the command has begun, and a witness has joined it in the foreground.
-func (h *host) awaitWatchedCommand(s *terminalSession) {
+// awaitWatchedCommand waits until the command has begun, and a witness has joined it in the foreground. It returns the
+// ID of that witness.
+func (h *host) awaitWatchedCommand(s *terminalSession) (witness int) {
 	h.Helper()
 	h.awaitFile("began")
 	h.await("a witness in the foreground", func() bool {
 		for pid, line := range h.processes() {
 			if group, _ := syscall.Getpgid(pid); line == "witness witness" && group == s.foreground() {
+				witness = pid
 				return true
 			}
 		}
 		return false
 	})
+	return witness
 }
 
 func TestPlaceAtStart(t *testing.T) {
@@ -81,7 +84,6 @@ func TestSignalOfAnotherSender(t *testing.T) {
 		"handled SIGINT for redlatch": {`sh script 'trap "exit 3" INT; kill -INT $PPID'`, 3},
 		"SIGHUP for redlatch":         {`sh script 'kill -HUP $PPID'`, 129},
 		"SIGHUP for the group":        {`sh script 'kill -HUP 0'`, 129},
-		"SIGINT of timeout":           {`timeout -s INT 600 sh script 'kill -ALRM $PPID'`, 124},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -95,6 +97,85 @@ func TestSignalOfAnotherSender(t *testing.T) {
 				t.Errorf("got the status %d, want %d", status, test.status)
 			}
 		})
+	}
+}
+
+// An interactive shell and timeout -s INT receive signals that are not meant for the caller.
+func TestPrivateSignals(t *testing.T) {
+	for name, test := range map[string]struct{ command, keys string }{
+		"timeout": {`timeout --preserve-status -s INT 600 sh script`, "expire\n"},
+		"a shell": {`env ENV=./profile sh -i`, "kill -TSTP 0; trap 'exit 3' INT; kill -INT 0\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h, s := startCaller(t, map[string]string{
+				"caller":  `$lock ` + test.command + `; echo next $? >log`,
+				"script":  `trap 'exit 3' INT; echo >began; read line; kill -ALRM $PPID; ` + idle,
+				"profile": `echo >began`,
+			})
+			h.awaitFile("began")
+			h.await("the first check", func() bool { return h.running("witness witness") == 0 })
+			s.typeText(test.keys)
+			h.awaitIdle()
+			h.want("log", "next 3\n")
+		})
+	}
+}
+
+// A timeout that expires before the first check spares the caller too.
+func TestShortTimeoutWithSIGINT(t *testing.T) {
+	h, _ := startCaller(t, map[string]string{"caller": `$lock timeout -s INT 0.05 sleep 600; echo $? >status`})
+	if status := h.number("status"); status != 124 {
+		t.Errorf("got the status %d, want 124", status)
+	}
+}
+
+// Work that the caller has started after the run receives Ctrl-C while the command still cleans up.
+func TestCtrlCReachesLatePeer(t *testing.T) {
+	h, s := startCaller(t, map[string]string{
+		"caller": `mkfifo gate; env --default-signal=INT $lock sh script & read line <gate; sleep 600; echo unreached >>log`,
+		"script": `trap 'sh work; exit 3' INT; ` + idle,
+		"work":   sceneFiles["work"],
+	})
+	h.awaitWatchedCommand(s)
+	h.start("echo >gate")
+	h.await("the peer", func() bool { return h.running("sleep 600") == 1 })
+	s.typeText(ctrlC)
+	h.await("the end of the peer", func() bool { return h.running("sleep 600") == 0 })
+	h.touch("finish")
+	h.awaitIdle()
+	h.want("log", "finished\n")
+}
+
+// A caller that kills redlatch, as Python does after a timeout, has the terminal again, even after an earlier Ctrl-C.
+func TestTerminalReturnsFromKilledRun(t *testing.T) {
+	h, s := startCaller(t, map[string]string{
+		"caller": `$lock sh script; exec sleep 500`,
+		"script": `echo $PPID >pid; trap '' INT; sleep 600 & ` + idle,
+	})
+	first := h.awaitWatchedCommand(s)
+	s.typeText(ctrlC)
+	h.await("the next witness", func() bool { return h.awaitWatchedCommand(s) != first })
+	syscall.Kill(h.number("pid"), syscall.SIGKILL)
+	h.awaitForeground(s, "sleep 500")
+	h.await("the end of the job", func() bool { return h.running("sleep 600") == 0 })
+}
+
+// If the terminal closes, the command receives one SIGHUP, although the shell signals redlatch before it exits. A busy machine
+// can delay that exit for too long, so the test tries again.
+func TestHangUpArrivesOnce(t *testing.T) {
+	var got string
+	for try := 0; try < 10 && got != "signal\n"; try++ {
+		h := newHost(t, map[string]string{"script": `echo $PPID >pid; trap 'echo signal >>log' HUP; echo >began
+			until [ -s log ]; do sleep 0.01; done; sleep 0.5`})
+		s := h.terminal(`trap 'kill -HUP $(<pid); sleep 0.05; exit' HUP; ` + patient + "sh script <&0 2>stderr & wait")
+		h.awaitWatchedCommand(s)
+		s.terminal.Close()
+		h.await("the end of all processes", func() bool { return len(h.processes()) == 0 })
+		got = h.read("log")
+	}
+	if got != "signal\n" {
+		t.Errorf("got %q, want one signal", got)
 	}
 }
 

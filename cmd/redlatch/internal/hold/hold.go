@@ -135,8 +135,10 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 		err = context.Cause(ctx)
 	default:
 		r := &run{Config: c, lock: held, extended: extended}
-		defer r.signalCaller() // after all releases, because an interrupted caller can kill this process, as Python does
 		result, err = r.complete(p)
+		if r.job != nil {
+			defer r.job.SignalPeers() // after the pending releases
+		}
 	}
 	if held == nil && ctx.Err() != nil {
 		c.Servers.CloseInterrupted(locker, c.Name, closeTimeout)

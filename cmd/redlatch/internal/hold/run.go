@@ -26,11 +26,11 @@ type run struct {
 	signals  <-chan syscall.Signal // Config.Signals, without copies
 	limit    context.Context       // ends when MaxHold has passed
 
+	job         *job.Job // nil unless the command has started
 	ended       syscall.WaitStatus
-	missed      syscall.Signal // the terminal has sent this signal to the command, but not to the caller of redlatch; or 0
-	finished    bool           // the command has exited by itself under the lock, so its status counts whatever happens later
-	ctrlC       bool           // the command has received a Ctrl-C that has also interrupted the caller of redlatch
-	interrupted bool           // redlatch has received SIGINT after the command's end
+	finished    bool // the command has exited by itself under the lock, so its status counts whatever happens later
+	ctrlC       bool // the command has received a Ctrl-C that has also interrupted the caller of redlatch
+	interrupted bool // redlatch has received SIGINT after the command's end
 }
 
 // complete runs the command, and releases the lock.
@@ -52,7 +52,7 @@ func (r *run) complete(p program.Program) (Result, error) {
 		}
 	}
 	killed := r.ended.Signal() == syscall.SIGINT
-	ctrlC := r.ctrlC || r.missed == syscall.SIGINT
+	ctrlC := r.ctrlC || r.job.MissedSignal() == syscall.SIGINT
 	gaveUp := ctrlC && r.ended.ExitStatus() != 0
 	return Result{Status: r.ended, Interrupted: killed || gaveUp || r.interrupted}, nil
 }
@@ -68,20 +68,18 @@ func (r *run) run(p program.Program) error {
 
 	held := r.lock.Context()
 	environment := r.environment()
-	var j *job.Job
 	err = p.Start(func(cmd *exec.Cmd) (err error) {
 		cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = environment, os.Stdin, os.Stdout, os.Stderr
-		j, err = job.Start(held, cmd, r.Witness())
+		r.job, err = job.Start(held, cmd, func() *exec.Cmd { return watchdog.WaitFor(r.Witness()) })
 		return err
 	})
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNotRun, err)
 	}
-	s := supervisor{run: r, job: j, watchdog: watchdog}
+	s := supervisor{run: r, watchdog: watchdog}
 	s.supervise()
-	j.Close()
-	r.ended = j.Status()
-	r.missed = j.MissedSignal()
+	r.job.Close()
+	r.ended = r.job.Status()
 
 	command := display.Text(r.Command[0])
 	if s.leftover != "" {
@@ -94,13 +92,6 @@ func (r *run) run(p program.Program) error {
 		r.printf("%s", advice)
 	}
 	return nil
-}
-
-// signalCaller sends the signal that the caller has missed to the group of this process, as the terminal would have done.
-func (r *run) signalCaller() {
-	if r.missed != 0 {
-		syscall.Kill(0, r.missed)
-	}
 }
 
 // printf writes a line to Err.

@@ -14,7 +14,6 @@ import (
 // A supervisor accompanies the job of a [run] until the lock can be released.
 type supervisor struct {
 	*run
-	job      *job.Job
 	watchdog *job.Watchdog
 
 	state  state

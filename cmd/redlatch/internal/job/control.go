@@ -28,10 +28,15 @@ type control struct {
 	checks   <-chan time.Time // when to call check
 	stopper  stopper
 
-	peers   peers
-	witness witness
-	ctrlC   chan CtrlC // has room for the one value, because the witness ends only once
+	peers          peers
+	witness        witness
+	witnessCommand func() *exec.Cmd
 	observations
+
+	// These channels report the end of a witness to the goroutine of the Job's caller. Each has room for one value, and is nil
+	// for a job without a witness.
+	ctrlC  chan CtrlC
+	hangUp chan struct{}
 
 	program   int            // the program's process group, or 0 after the program's end
 	stopping  syscall.Signal // the argument of requestStop until this process resumes, or 0
@@ -56,8 +61,8 @@ var stopSignals = []syscall.Signal{syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIG
 
 // newControl returns a control. Call it before the program starts, so that the program does not inherit ignored stop
 // signals, as from the command substitution of an interactive shell. Its reads from the terminal would fail.
-func newControl(witnessCommand *exec.Cmd) *control {
-	c := &control{terminal: openTerminal()}
+func newControl(witnessCommand func() *exec.Cmd) *control {
+	c := &control{terminal: openTerminal(), witnessCommand: witnessCommand}
 	if c.terminal == nil {
 		return c
 	}
@@ -67,8 +72,9 @@ func newControl(witnessCommand *exec.Cmd) *control {
 	signal.Notify(c.signals, syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU, syscall.SIGCONT, syscall.SIGWINCH)
 	c.peers = findPeers()
 	if c.peers == waitingPeers {
-		c.witness = startWitness(witnessCommand)
+		c.witness = startWitness(witnessCommand())
 		c.ctrlC = make(chan CtrlC, 1)
+		c.hangUp = make(chan struct{}, 1)
 		c.settings = c.terminal.settings()
 	}
 	return c
@@ -89,6 +95,8 @@ func (c *control) start(cmd *exec.Cmd) error {
 	if inForeground {
 		cmd.SysProcAttr.Foreground = true
 		cmd.SysProcAttr.Ctty = int(c.terminal.file.Fd())
+		// A Ctrl-Z just before the child's exec would block the start forever.
+		defer time.AfterFunc(stopTimeout, c.terminal.resumeForeground).Stop()
 	}
 	if err := startMarked(cmd); err != nil {
 		if inForeground { // the child has taken the terminal before its exec has failed
@@ -106,7 +114,10 @@ func (c *control) start(cmd *exec.Cmd) error {
 // result of terminalSignal.
 func (c *control) programEnded(status syscall.WaitStatus) syscall.Signal {
 	hadTerminal := c.reclaim()
-	c.witness.dismiss()
+	if c.witness.pid != 0 {
+		c.witness.dismiss()
+		c.witnessEnded()
+	}
 	c.program, c.checks = 0, nil
 	return c.terminalSignal(status, hadTerminal)
 }

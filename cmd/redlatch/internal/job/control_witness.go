@@ -10,11 +10,14 @@ import (
 	"golang.org/x/term"
 )
 
-// observations contains what a [control] needs to interpret the stop or the end of its witness.
+// observations contains what a [control] has learned from its witness, and what it needs to interpret that.
 type observations struct {
+	interrupted bool      // SIGINT has killed a witness
+	hungUp      bool      // the closed terminal has killed the witness
+	ctrlZ       time.Time // when Ctrl-Z has stopped the witness; zero after the program has resumed
+
 	settings    term.State // those of the terminal before the program's start
 	interactive bool       // the program has changed the settings, so it has its own use for Ctrl-C and Ctrl-Z
-	ctrlZ       time.Time  // when Ctrl-Z has stopped the witness; zero after the program has resumed
 
 	// The last check can be younger than a Ctrl-C, because the witness takes a moment to end.
 	listedLast, listedBefore []int // the IDs of all processes at the last two checks
@@ -22,7 +25,11 @@ type observations struct {
 
 // observe updates the observations at each check.
 func (c *control) observe() {
-	if c.witness.pid == 0 {
+	if c.witness.killedBy == syscall.SIGINT { // the user can press Ctrl-C again
+		c.witness = startWitness(c.witnessCommand())
+		c.witness.join(c.program)
+	}
+	if c.witness.pid == 0 || c.dropMisledWitness() {
 		return
 	}
 	if c.terminal.settings() != c.settings && c.terminal.group() == c.program {
@@ -32,18 +39,44 @@ func (c *control) observe() {
 	c.listedLast = processIDs()
 }
 
+// dropMisledWitness ends the witness for good if the signals in the program's group are not meant for the peers. It reports
+// whether it has done so.
+func (c *control) dropMisledWitness() bool {
+	if !hasPrivateSignals(c.program) {
+		return false
+	}
+	c.witness.dismiss()
+	c.witness = witness{}
+	return true
+}
+
 // witnessChanged handles a stop or the end of the witness.
 func (c *control) witnessChanged(status syscall.WaitStatus) {
 	if !status.Stopped() {
 		c.witness.ended(status)
 	}
 	switch {
+	case c.dropMisledWitness():
+	case !status.Stopped():
+		c.witnessEnded()
 	case c.interactive:
-		c.witness.resume() // a stopped witness would miss Ctrl-C
+		syscall.Kill(c.witness.pid, syscall.SIGCONT) // a stopped witness would miss Ctrl-C
 	case status.StopSignal() == syscall.SIGTSTP:
 		c.ctrlZ = time.Now()
-	case status.Signal() == syscall.SIGINT:
-		c.ctrlC <- CtrlC{elders: c.listedBefore}
+	}
+}
+
+// witnessEnded records and reports the signal that has killed the witness.
+func (c *control) witnessEnded() {
+	switch s := c.witness.killedBy; {
+	case s == syscall.SIGINT:
+		c.interrupted = true
+		if !c.interactive && len(c.ctrlC) == 0 {
+			c.ctrlC <- CtrlC{elders: c.listedBefore}
+		}
+	case s == syscall.SIGHUP && c.terminal.closed():
+		c.hungUp = true
+		c.hangUp <- struct{}{}
 	}
 }
 

@@ -16,5 +16,8 @@ func processIDs() []int { return nil }
 // processesOf returns nil, for the same reason.
 func processesOf(int) []process { return nil }
 
+// hasPrivateSignals returns false, for the same reason.
+func hasPrivateSignals(int) bool { return false }
+
 // groupsAmong returns the program's group if it still has a process.
 func (f *family) groupsAmong([]int) []group { return f.programGroup() }

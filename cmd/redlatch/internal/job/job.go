@@ -41,9 +41,9 @@ type Job struct {
 //
 // Ctrl-Z stops both the program and this process. When this process resumes, so does the program, unless ctx is done.
 //
-// The command witness must call [Witness] with its standard input and output. Start runs it only at a terminal, below a caller
-// that waits.
-func Start(ctx context.Context, cmd, witness *exec.Cmd) (*Job, error) {
+// The function witness returns a new command that calls [Witness] with its standard input and output. The Job needs it only
+// at a terminal, below a caller that waits.
+func Start(ctx context.Context, cmd *exec.Cmd, witness func() *exec.Cmd) (*Job, error) {
 	j := &Job{ended: make(chan struct{}), closing: make(chan struct{}), done: make(chan struct{})}
 	j.sent.forwarded = make(map[syscall.Signal]bool)
 	started := make(chan error)
@@ -159,13 +159,17 @@ func (j *Job) Status() syscall.WaitStatus { return j.status }
 func (j *Job) Protected() string { return protected(j.group) }
 
 // Close returns the terminal to this process's group if a group of the job was left in the foreground, as after `set -m`.
-// Call Close after the program has ended. Close ends no process of the job.
+// Call Close after the program has ended. Close ends no process of the job. It sends a missed signal to active
+// peers, so that none of them acquires the lock first.
 func (j *Job) Close() {
 	j.known.Store(new([]int))
 	close(j.closing)
 	<-j.done
 	if j.front != 0 {
 		j.control.terminal.reclaimFrom(j.front)
+	}
+	if s := j.MissedSignal(); s != 0 && !j.sent.peersSignalled {
+		j.signalActivePeers(s)
 	}
 }
 

@@ -37,7 +37,7 @@ func findPeers() peers {
 		return activePeers
 	case len(group) == 0 && inPipeline: // the system does not show the other programs
 		return activePeers
-	case slices.ContainsFunc(withoutAncestors(group), mightUseTerminal):
+	case hasActivePeer(group):
 		return activePeers
 	}
 	return waitingPeers
@@ -54,6 +54,12 @@ func startedInBackground() bool {
 	return signal.Ignored(syscall.SIGINT) && !term.IsTerminal(syscall.Stdin)
 }
 
+// hasActivePeer reports whether group, which is that of this process, has a process that does not just wait.
+func hasActivePeer(group []process) bool {
+	isActive := func(p process) bool { return !p.gone && p.name != "tee" && p.name != WitnessName }
+	return slices.ContainsFunc(withoutAncestors(slices.Clone(group)), isActive)
+}
+
 // withoutAncestors removes this process and its ancestors from group.
 func withoutAncestors(group []process) []process {
 	for pid := os.Getpid(); ; {
@@ -65,5 +71,3 @@ func withoutAncestors(group []process) []process {
 		group = slices.Delete(group, i, i+1)
 	}
 }
-
-func mightUseTerminal(p process) bool { return !p.gone && p.name != "tee" && p.name != WitnessName }

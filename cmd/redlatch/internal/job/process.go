@@ -19,6 +19,7 @@ type process struct {
 	traced        bool // a tracer has stopped the process, maybe only for a moment
 	deaf          bool // the process ignores SIGINT
 	hidesStops    bool // the process blocks, ignores or handles SIGTTIN or SIGTTOU
+	jobControl    bool // the process ignores SIGTSTP and SIGTTOU, as an interactive shell does
 	gone          bool // the process has exited, and its parent is not this process
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -88,10 +89,26 @@ func readProcess(pid int) (p process, found bool) {
 	caught, _ := strconv.ParseUint(fields[caughtField], 10, 64)
 	p.deaf = ignored&(1<<(unix.SIGINT-1)) != 0
 	p.hidesStops = (blocked|ignored|caught)&(1<<(unix.SIGTTIN-1)|1<<(unix.SIGTTOU-1)) != 0
+	const jobControl = 1<<(unix.SIGTSTP-1) | 1<<(unix.SIGTTOU-1)
+	p.jobControl = ignored&jobControl == jobControl
 	exited := fields[stateField] == "Z" && fields[threadsField] == "1"
 	p.gone = exited && p.parent != os.Getpid()
 	return p, true
 }
+
+// hasPrivateSignals reports whether a process expects a group of its own, with signals that do not concern its caller. An
+// interactive shell receives Ctrl-C and Ctrl-Z at its prompt, and timeout -s INT interrupts its whole group.
+func hasPrivateSignals(pid int) bool {
+	p, _ := readProcess(pid)
+	if p.name != "timeout" {
+		return p.jobControl
+	}
+	arguments, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+	return sigintOption.Match(arguments)
+}
+
+// sigintOption matches the option of timeout(1) that selects SIGINT. A zero byte ends each argument.
+var sigintOption = regexp.MustCompile(`(?i)\x00(-s|--signal)[\x00=]?(SIGINT|INT|2)\x00`)
 
 // readMark returns the mark of a process, or 0. Unlike prlimit(2), the file also shows the limits of other users.
 func readMark(pid int) (mark int) {

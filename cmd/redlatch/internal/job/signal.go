@@ -10,7 +10,8 @@ import "syscall"
 // signal. If the parent exits instead, [Job.Poll] sends that group a missed SIGTERM, or the SIGINT that has ended the
 // program.
 type signals struct {
-	forwarded map[syscall.Signal]bool // the arguments of Signal
+	forwarded      map[syscall.Signal]bool // the arguments of Signal
+	peersSignalled bool                    // the peers have received the signal that they had missed
 
 	terminated   bool              // Terminate was called
 	elders       map[identity]bool // the processes that ran at the last SIGTERM
@@ -25,11 +26,14 @@ type signals struct {
 func (j *Job) Signal(s syscall.Signal) {
 	j.sent.forwarded[s] = true
 	late := j.HasEnded()
+	fromTerminal := s == syscall.SIGHUP && j.awaitHangUp()
 	skipped := make(map[int]bool)
 	for _, g := range j.family.groups() {
-		if g.id == j.group || g.needsSignals() {
+		switch {
+		case g.id == j.group && fromTerminal:
+		case g.id == j.group, g.needsSignals():
 			g.signal(s)
-		} else {
+		default:
 			skipped[g.id] = true
 		}
 	}

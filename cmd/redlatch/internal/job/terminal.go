@@ -44,11 +44,21 @@ func (t *terminal) group() int {
 	return group
 }
 
+// closed reports whether the terminal has hung up, as when its window is closed.
+func (t *terminal) closed() bool { return t.group() == 0 }
+
 // setForeground brings a process group to the foreground. The group can then read from the terminal, and Ctrl-C
 // interrupts it.
 func (t *terminal) setForeground(group int) {
 	if t != nil {
 		unix.IoctlSetPointerInt(int(t.file.Fd()), unix.TIOCSPGRP, group)
+	}
+}
+
+// resumeForeground continues the stopped processes in the foreground.
+func (t *terminal) resumeForeground() {
+	if front := t.group(); front > 1 { // kill(2) gives -1 and 0 other meanings
+		unix.Kill(-front, unix.SIGCONT)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"os"
 	"os/exec"
 	"strings"
 	"sync"
@@ -39,6 +40,15 @@ func NewWatchdog(cmd *exec.Cmd) (*Watchdog, error) {
 		return nil, err
 	}
 	return &Watchdog{cmd: cmd, in: in, family: ownFamily(0)}, nil
+}
+
+// WaitFor prepares the command of a witness, which must give the terminal back if this process is killed. The witness
+// keeps the watchdog's input open until it has done so. The deadline still applies meanwhile.
+func (w *Watchdog) WaitFor(witness *exec.Cmd) *exec.Cmd {
+	if in, isFile := w.in.(*os.File); isFile {
+		witness.ExtraFiles = []*os.File{in}
+	}
+	return witness
 }
 
 // Watch tells the watchdog the process groups of a job.

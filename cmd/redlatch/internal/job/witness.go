@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"os/signal"
 	"syscall"
@@ -45,13 +46,6 @@ func (w *witness) join(group int) {
 	}
 }
 
-// resume continues w after a stop.
-func (w *witness) resume() {
-	if w.pid != 0 {
-		syscall.Kill(w.pid, syscall.SIGCONT)
-	}
-}
-
 // dismiss kills w, and waits for its end. An earlier deadly signal remains the cause of that end.
 func (w *witness) dismiss() {
 	for w.pid != 0 {
@@ -70,15 +64,21 @@ func (w *witness) ended(status syscall.WaitStatus) {
 }
 
 // Witness runs in the process of a witness. It writes an empty line when it is ready, and reads the ID of the process group
-// to enter. It returns when the input ends.
+// to enter. The input ends only if the parent is killed. Witness then gives the terminal back to the peers, and returns.
 func Witness(in io.Reader, out io.Writer) {
 	signal.Ignore(syscall.SIGTERM, syscall.SIGQUIT, syscall.SIGTTIN, syscall.SIGTTOU)
 	dieAt(syscall.SIGINT)
 	dieAt(syscall.SIGHUP)
+	peerGroup, _ := syscall.Getpgid(os.Getppid())
+	terminal := openTerminal()
 	fmt.Fprintln(out)
 
 	var group int
 	fmt.Fscanln(in, &group)
 	syscall.Setpgid(0, group) // fails only if the job has ended
 	io.Copy(io.Discard, in)
+
+	if terminal.group() == ownGroup() {
+		terminal.setForeground(peerGroup)
+	}
 }
