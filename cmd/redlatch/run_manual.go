@@ -56,8 +56,8 @@ The terminal:
 
 The command has the terminal from the start if its caller only waits for it: at
 a prompt, in a script or a Makefile, or before "| tee". Ctrl-C then reaches the
-command first. If the command fails after Ctrl-C, redlatch interrupts the caller
-too, so that a script or a loop stops.
+command first. When the command has ended, redlatch interrupts the calling
+script too. A caller that reads from the terminal during the run stops.
 
 In other pipelines and below make -j, the command begins in the background, and
 receives the terminal when it reads from it. A tool that finds itself in the
