@@ -63,8 +63,7 @@ In other pipelines and below make -j, the command begins in the background, and
 receives the terminal when it reads from it. A tool that finds itself in the
 background may skip its prompt. To prevent that, begin the command with stty:
 
-    redlatch run deploy -c '
-      stty "$(stty -g </dev/tty)" </dev/tty; ./deploy.sh' | logger
+    redlatch run deploy -c 'stty "$(stty -g)"; ./deploy.sh' </dev/tty
 
 Processes that redlatch cannot end:
 

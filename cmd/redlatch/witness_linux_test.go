@@ -133,15 +133,19 @@ func TestShortTimeoutWithSIGINT(t *testing.T) {
 // Work that the caller has started after the run receives Ctrl-C while the command still cleans up.
 func TestCtrlCReachesLatePeer(t *testing.T) {
 	h, s := startCaller(t, map[string]string{
-		"caller": `mkfifo gate; env --default-signal=INT $lock sh script & read line <gate; sleep 600; echo unreached >>log`,
+		"caller": `trap : INT; mkfifo gate; env --default-signal=INT $lock sh script &
+			read line <gate; $redlatch run other sh peer; echo $? >status; wait`,
 		"script": `trap 'sh work; exit 3' INT; ` + idle,
+		"peer":   `trap 'exit 3' INT; echo >works; ` + idle,
 		"work":   sceneFiles["work"],
 	})
 	h.awaitWatchedCommand(s)
 	h.start("echo >gate")
-	h.await("the peer", func() bool { return h.running("sleep 600") == 1 })
+	h.awaitFile("works")
 	s.typeText(ctrlC)
-	h.await("the end of the peer", func() bool { return h.running("sleep 600") == 0 })
+	if status := h.number("status"); status != 130 {
+		t.Errorf("got the status %d of the peer, want 130", status)
+	}
 	h.touch("finish")
 	h.awaitIdle()
 	h.want("log", "finished\n")
@@ -158,6 +162,21 @@ func TestTerminalReturnsFromKilledRun(t *testing.T) {
 	h.await("the next witness", func() bool { return h.awaitWatchedCommand(s) != first })
 	syscall.Kill(h.number("pid"), syscall.SIGKILL)
 	h.awaitForeground(s, "sleep 500")
+	h.await("the end of the job", func() bool { return h.running("sleep 600") == 0 })
+}
+
+// A stopped witness does not delay the watchdog. Below an outer run, which adopts orphans, the system would not resume it.
+func TestKilledRunWithStoppedWitness(t *testing.T) {
+	h, s := startCaller(t, map[string]string{
+		"caller": `$redlatch run outer -c '$lock sh script; sleep 500'`,
+		"script": `echo $PPID >pid; sleep 600 & ` + idle,
+	})
+	syscall.Kill(h.awaitWatchedCommand(s), syscall.SIGSTOP)
+	h.await("a step beside a stopped witness", func() bool {
+		stopped, _ := h.states("witness")
+		return stopped == 1 && h.running("sleep 600") == 1
+	})
+	syscall.Kill(h.number("pid"), syscall.SIGKILL)
 	h.await("the end of the job", func() bool { return h.running("sleep 600") == 0 })
 }
 

@@ -71,12 +71,23 @@ func (c *control) witnessEnded() {
 	switch s := c.witness.killedBy; {
 	case s == syscall.SIGINT:
 		c.interrupted = true
-		if !c.interactive && len(c.ctrlC) == 0 {
-			c.ctrlC <- CtrlC{elders: c.listedBefore}
+		if !c.interactive {
+			c.reportCtrlC()
 		}
 	case s == syscall.SIGHUP && c.terminal.closed():
 		c.hungUp = true
 		c.hangUp <- struct{}{}
+	}
+}
+
+// reportCtrlC prepares a call of [Job.PassOn].
+func (c *control) reportCtrlC() {
+	if hasActivePeer(processesOf(ownGroup())) {
+		c.reclaim() // another run takes a SIGINT for Ctrl-C only in the foreground
+	}
+	select {
+	case c.ctrlC <- CtrlC{elders: c.listedBefore}:
+	default: // the last one is still waiting
 	}
 }
 

@@ -30,6 +30,7 @@ func startWitness(cmd *exec.Cmd) witness {
 	in, inErr := cmd.StdinPipe()
 	out, outErr := cmd.StdoutPipe()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // out of the terminal's reach until it is ready
+	resumeWithoutParent(cmd.SysProcAttr)
 	if inErr != nil || outErr != nil || cmd.Start() != nil {
 		return witness{}
 	}
