@@ -122,6 +122,23 @@ func TestPrivateSignals(t *testing.T) {
 	}
 }
 
+// A SIGSTOP pauses only the command. Ctrl-Z still suspends such a command together with redlatch and the caller.
+func TestCommandThatIsPaused(t *testing.T) {
+	h, s := startCaller(t, map[string]string{
+		"caller": `$lock sh script; echo next $? >log`,
+		"script": `(until grep -q stopped /proc/$$/status; do :; done; sleep 0.5; kill -CONT $$) &
+			kill -STOP $$; wait; echo >began; kill -STOP $$`,
+	})
+	h.awaitWatchedCommand(s)
+	h.await("the second pause", func() bool {
+		stopped, _ := h.states("sh script")
+		return stopped == 1
+	})
+	suspend("sh script", "fg")(h, s)
+	h.awaitIdle()
+	h.want("log", "next 0\n")
+}
+
 // A timeout that expires before the first check spares the caller too.
 func TestShortTimeoutWithSIGINT(t *testing.T) {
 	h, _ := startCaller(t, map[string]string{"caller": `$lock timeout -s INT 0.05 sleep 600; echo $? >status`})
@@ -174,7 +191,7 @@ func TestKilledRunWithStoppedWitness(t *testing.T) {
 	syscall.Kill(h.awaitWatchedCommand(s), syscall.SIGSTOP)
 	h.await("a step beside a stopped witness", func() bool {
 		stopped, _ := h.states("witness")
-		return stopped == 1 && h.running("sleep 600") == 1
+		return stopped > 0 && h.running("sleep 600") == 1
 	})
 	syscall.Kill(h.number("pid"), syscall.SIGKILL)
 	h.await("the end of the job", func() bool { return h.running("sleep 600") == 0 })

@@ -131,6 +131,7 @@ func (c *control) programStopped(ctx context.Context, by syscall.Signal) {
 		c.completeStop(ctx)
 	case by == syscall.SIGTTIN, by == syscall.SIGTTOU:
 		c.programNeedsTerminal(ctx, by)
+	case by == syscall.SIGSTOP && c.witnessDeniesCtrlZ():
 	case c.reclaim(): // Ctrl-Z
 		c.suspend(wholeGroup, syscall.SIGTSTP)
 		c.resume(ctx, true)

@@ -3,6 +3,7 @@
 package job
 
 import (
+	"context"
 	"os/signal"
 	"slices"
 	"syscall"
@@ -11,7 +12,7 @@ import (
 
 // check looks for processes that are stuck although the program has not stopped. It finds those of the program's group
 // only on Linux.
-func (c *control) check() {
+func (c *control) check(ctx context.Context) {
 	c.observe()
 	switch front := c.terminal.group(); {
 	case c.stopping != 0:
@@ -21,7 +22,7 @@ func (c *control) check() {
 	case front == ownGroup():
 		c.checkBackground(processesOf(c.program))
 	case front == c.program && c.ignoresCtrlZ():
-		c.passOnCtrlZ()
+		c.passOnCtrlZ(ctx)
 	case front == c.program && c.rechecks > 0:
 		c.rechecks--
 		for _, p := range processesOf(c.program) {

@@ -3,7 +3,9 @@
 package job
 
 import (
+	"context"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -61,7 +63,7 @@ func (c *control) witnessChanged(status syscall.WaitStatus) {
 		c.witnessEnded()
 	case c.interactive:
 		syscall.Kill(c.witness.pid, syscall.SIGCONT) // a stopped witness would miss Ctrl-C
-	case status.StopSignal() == syscall.SIGTSTP:
+	default:
 		c.ctrlZ = time.Now()
 	}
 }
@@ -91,6 +93,12 @@ func (c *control) reportCtrlC() {
 	}
 }
 
+// witnessDeniesCtrlZ reports whether a witness would notice a Ctrl-Z, but has not stopped. An interactive program can read
+// that key itself.
+func (c *control) witnessDeniesCtrlZ() bool {
+	return c.witness.pid != 0 && !c.interactive && c.ctrlZ.IsZero()
+}
+
 // ignoresCtrlZ reports whether the program has had the time to stop after a Ctrl-Z.
 func (c *control) ignoresCtrlZ() bool {
 	return !c.ctrlZ.IsZero() && time.Since(c.ctrlZ) > checkInterval
@@ -98,7 +106,12 @@ func (c *control) ignoresCtrlZ() bool {
 
 // passOnCtrlZ stops the peers beside a program that has not stopped. As after requestStop, this process keeps running for as
 // long as the program does.
-func (c *control) passOnCtrlZ() {
+func (c *control) passOnCtrlZ(ctx context.Context) {
+	stoppedProgram := func(p process) bool { return p.pid == c.program && p.stopped }
+	if slices.ContainsFunc(processesOf(c.program), stoppedProgram) { // by SIGSTOP, before the witness
+		c.programStopped(ctx, syscall.SIGTSTP)
+		return
+	}
 	c.reclaim()
 	c.stopping, c.stopBegan = syscall.SIGTSTP, time.Now()
 	signal.Ignore(syscall.SIGTSTP) // the program must not receive a second one

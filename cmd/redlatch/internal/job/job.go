@@ -103,7 +103,7 @@ func (j *Job) follow(ctx context.Context, children, forProgram <-chan os.Signal)
 		case s := <-j.control.signals:
 			j.control.receive(ctx, s.(syscall.Signal))
 		case <-j.control.checks:
-			j.control.check()
+			j.control.check(ctx)
 		case <-j.closing:
 			return
 		}

@@ -16,7 +16,7 @@ import (
 // before or after Start returns. The test starts many programs, so that both cases occur.
 func TestStartKeepsProgramStopped(t *testing.T) {
 	for range 100 {
-		j, err := job.Start(t.Context(), exec.Command("sh", "-c", "kill -STOP $$"), func() *exec.Cmd { return exec.Command("true") })
+		j, err := job.Start(t.Context(), exec.Command("sh", "-c", "kill -STOP $$"), idleWitness)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -32,6 +32,9 @@ func TestStartKeepsProgramStopped(t *testing.T) {
 		j.Close()
 	}
 }
+
+// idleWitness stands in for the witness if the test runs at a terminal.
+func idleWitness() *exec.Cmd { return exec.Command("sh", "-c", "echo; exec cat >/dev/null") }
 
 // stopped reports whether a signal has stopped a process. It returns false if the process has ended.
 func stopped(t *testing.T, process int) bool {
