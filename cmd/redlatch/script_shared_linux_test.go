@@ -265,6 +265,29 @@ func TestTerminalForProcessThatStopsLate(t *testing.T) {
 	t.Error("the process stays stopped")
 }
 
+// Just after a prompt, Ctrl-Z stops a child for good, even if the command itself is slow to stop. Meanwhile, the child
+// looks like a process that has stopped late.
+func TestCtrlZJustAfterPrompt(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, map[string]string{
+		"script": `read -r; trap 'sleep 4; trap - TSTP; kill -TSTP $$' TSTP; bash child & while :; do wait; done`,
+		"child":  `trap 'sleep 600 &' CONT; sleep 600 & echo >began; while :; do wait; done`,
+	})
+	s := h.shell("")
+	s.typeText(patient + "bash script | cat\nword\n")
+	h.awaitFile("began")
+	s.typeText(ctrlZ)
+	for _, line := range []string{"bash script", "bash child", "sleep 600"} {
+		h.await("the stop of "+line, func() bool {
+			_, awake := h.states(line)
+			return awake == 0
+		})
+	}
+	if got := h.running("bash child"); got == 0 {
+		t.Error("the child has ended, want it stopped")
+	}
+}
+
 // Only the terminal can interrupt a process of another user, so its command receives the terminal.
 func TestTerminalInterruptOfAnotherUser(t *testing.T) {
 	skipUnlessRoot(t)

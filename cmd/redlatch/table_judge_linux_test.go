@@ -194,5 +194,9 @@ func (p *cellPlay) output() string {
 func (p *cellPlay) explainFailure() {
 	if p.Failed() {
 		p.Logf("the log has %q, and the output is %q", p.read("log"), p.output())
+		for _, line := range p.processes() {
+			stopped, awake := p.states(line)
+			p.Logf("%d stopped, %d awake: %s", stopped, awake, line)
+		}
 	}
 }

@@ -28,6 +28,7 @@ func (c *control) check(ctx context.Context) {
 		for _, p := range processesOf(c.program) {
 			if p.stopped && p.pid != c.program { // it has stopped itself after the move, as sudo can
 				syscall.Kill(p.pid, syscall.SIGCONT)
+				c.woken = true
 			}
 		}
 	}
