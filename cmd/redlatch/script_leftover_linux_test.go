@@ -72,6 +72,17 @@ func TestHelperAfterSIGTERM(t *testing.T) {
 	}
 }
 
+// A leftover is reported even if SIGKILL overtakes the search for its name. The test makes many runs, so that this occurs.
+func TestLeftoverWithoutGrace(t *testing.T) {
+	t.Parallel()
+	for range 20 {
+		h := newHost(t, map[string]string{"script": `sleep 600 & echo $! >helper; until grep -q sleep /proc/$!/comm; do :; done`})
+		h.start(`$redlatch run --grace 0 job sh script 2>stderr; echo $? >status`)
+		h.number("status")
+		h.want("stderr", fmt.Sprintf("%ssleep (process %d)\n", ended, h.number("helper")))
+	}
+}
+
 // Ctrl-C ends the wait for a script's background job, and the calling script. The script's success still counts.
 func TestInterruptOfTheWaitForLeftovers(t *testing.T) {
 	t.Parallel()

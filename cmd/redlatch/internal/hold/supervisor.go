@@ -107,11 +107,11 @@ func (s *supervisor) enter(next state) {
 
 // end implements the beginning of the state ending.
 func (s *supervisor) end() {
-	s.cutShort = !s.job.HasEnded()
+	s.cutShort = !s.job.Reap() // before the SIGKILL, whose victims Leftover must still find
 	kill := s.scheduleKill()
 	s.timer = time.After(time.Until(kill))
 	if !s.cutShort {
-		s.leftover = s.job.Poll().Leftover
+		s.leftover = s.job.Leftover()
 	}
 	if time.Now().Before(kill) {
 		s.job.Terminate()

@@ -13,16 +13,13 @@ type Survey struct {
 	Stuck   bool // all processes are stopped, or ignore the SIGINT that should have ended them
 	Drained bool // the processes that ran at the last SIGTERM have ended, or are stopped
 
-	// Leftover names a process that this process is permitted to kill, if there is one.
-	Leftover string
-
 	// Daemon names a process if all processes belong to other users, and none is in the program's group.
 	Daemon string
 }
 
 // Poll searches for the processes of the job. It also sends the signals that a group has missed: see [signals].
 func (j *Job) Poll() Survey {
-	programEnded := j.reap()
+	programEnded := j.Reap()
 	groups := j.search(processIDs())
 	j.passOnTermination(groups)
 	if !programEnded {
@@ -33,16 +30,19 @@ func (j *Job) Poll() Survey {
 		return Survey{Gone: true}
 	}
 	survey := Survey{
-		Stuck:    !slices.ContainsFunc(groups, j.mightEnd),
-		Drained:  !slices.ContainsFunc(groups, j.drains),
-		Leftover: nameOfKillable(groups),
+		Stuck:   !slices.ContainsFunc(groups, j.mightEnd),
+		Drained: !slices.ContainsFunc(groups, j.drains),
 	}
 	hasProgramGroup := slices.ContainsFunc(groups, func(g group) bool { return g.id == j.group })
-	if survey.Leftover == "" && !hasProgramGroup {
+	if nameOfKillable(groups) == "" && !hasProgramGroup {
 		survey.Daemon = groups[0].processes[0].String() // only the program's group can be invisible
 	}
 	return survey
 }
+
+// Leftover names a process of the job that this process is permitted to kill, or returns "". On Linux, an orphan that has
+// ended since the last call of Reap or Poll counts too.
+func (j *Job) Leftover() string { return nameOfKillable(j.search(processIDs())) }
 
 // Groups returns the known process groups: those that Poll or Terminate has found last, or else the program's group.
 func (j *Job) Groups() []int { return *j.known.Load() }
@@ -63,8 +63,8 @@ func (j *Job) search(listed []int) []group {
 	return groups
 }
 
-// reap reports whether the program has ended. If so, it collects the exit statuses of orphaned processes.
-func (j *Job) reap() (programEnded bool) {
+// Reap reports whether the program has ended. If so, it collects the exit statuses of orphaned processes.
+func (j *Job) Reap() (programEnded bool) {
 	if !j.HasEnded() {
 		return false
 	}
