@@ -106,9 +106,9 @@ func (c cell) flags() string {
 	case c.event.loss:
 		return "--grace 10 --expiry 24"
 	case c.job.leftover:
-		return "--grace 0.1 --expiry 200"
+		return "--grace 0.1 --expiry 200 --node-timeout 20"
 	}
-	return "--grace 60 --expiry 200"
+	return "--grace 60 --expiry 200 --node-timeout 20"
 }
 
 // reply types a word when the log shows the question, and waits until the log shows the receipt with that word.
