@@ -77,7 +77,7 @@ func TestLeftoverWithoutGrace(t *testing.T) {
 	t.Parallel()
 	for range 20 {
 		h := newHost(t, map[string]string{"script": `sleep 600 & echo $! >helper; until grep -q sleep /proc/$!/comm; do :; done`})
-		h.start(`$redlatch run --grace 0 job sh script 2>stderr; echo $? >status`)
+		h.start(`$redlatch run --grace 0 --expiry 200 --node-timeout 20 job sh script 2>stderr; echo $? >status`)
 		h.number("status")
 		h.want("stderr", fmt.Sprintf("%ssleep (process %d)\n", ended, h.number("helper")))
 	}

@@ -288,6 +288,24 @@ func TestCtrlZJustAfterPrompt(t *testing.T) {
 	}
 }
 
+// A pager receives Ctrl-Z only once, even if an earlier step has stopped late. It would otherwise stop again after fg.
+func TestCtrlZAfterLateStop(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, map[string]string{
+		"script": `read -r; sh -c 'kill -STOP $$' & sleep 1; kill -KILL $!; wait
+			trap 'until [ -s log ]; do sleep 0.01; done; trap - TSTP; kill -TSTP $$' TSTP; bash pager & while :; do wait; done`,
+		"pager": `trap 'echo stop >>log' TSTP; echo >began; until [ -e finish ]; do :; done; echo >over`,
+	})
+	s := h.shell("")
+	s.typeText(patient + "bash script | cat\nword\n")
+	h.awaitFile("began")
+	s.typeText(ctrlZ)
+	s.waitFor("Stopped")
+	h.touch("finish")
+	h.awaitFile("over")
+	h.want("log", "stop\n")
+}
+
 // Only the terminal can interrupt a process of another user, so its command receives the terminal.
 func TestTerminalInterruptOfAnotherUser(t *testing.T) {
 	skipUnlessRoot(t)

@@ -42,7 +42,7 @@ type control struct {
 	stopping  syscall.Signal // the argument of requestStop until this process resumes, or 0
 	stopBegan time.Time      // when requestStop was called
 	rechecks  int            // how many more checks look for a process that has stopped late
-	woken     bool           // such a check has continued a process since the last suspend
+	woken     []identity     // the processes that those checks have continued since the last suspend
 	shielded  bool           // the program has already received the terminal for a process of another user
 }
 
@@ -226,10 +226,7 @@ const wholeGroup = 0
 // suspend stops the target, which includes this process, until another process resumes it. It returns false if the signal
 // has no effect, because no shell could resume the target.
 func (c *control) suspend(target int, s syscall.Signal) (stopped bool) {
-	if c.woken { // Ctrl-Z may have stopped that process earlier than the program, and it must not work on alone
-		c.woken = false
-		c.signalProgram(syscall.SIGTSTP)
-	}
+	c.repeatStop()
 	stopped = c.stopper.stop(target, s)
 	for len(c.signals) > 0 { // these signals are older than the stop
 		<-c.signals

@@ -28,10 +28,21 @@ func (c *control) check(ctx context.Context) {
 		for _, p := range processesOf(c.program) {
 			if p.stopped && p.pid != c.program { // it has stopped itself after the move, as sudo can
 				syscall.Kill(p.pid, syscall.SIGCONT)
-				c.woken = true
+				c.woken = append(c.woken, p.identity)
 			}
 		}
 	}
+}
+
+// repeatStop stops the group of the stopped program again if a process still runs that check has continued. Ctrl-Z may have
+// stopped that process earlier than the program, and it must not work while this process is stopped.
+func (c *control) repeatStop() {
+	stillRuns := func(p process) bool { return !p.stopped && slices.Contains(c.woken, p.identity) }
+	if len(c.woken) > 0 && slices.ContainsFunc(processesOf(c.program), stillRuns) {
+		c.signalProgram(syscall.SIGTSTP)
+		c.rechecks = rechecks // a process that is still handling the first signal stops again after fg
+	}
+	c.woken = nil
 }
 
 // checkBackground implements check while the program's group, with the given processes, lacks the terminal.
