@@ -72,7 +72,7 @@ func TestHelperAfterSIGTERM(t *testing.T) {
 	}
 }
 
-// A leftover is reported even if SIGKILL overtakes the search for its name. The test makes many runs, so that this occurs.
+// A leftover is reported even if SIGKILL overtakes the search for its name. Only some runs have that order.
 func TestLeftoverWithoutGrace(t *testing.T) {
 	t.Parallel()
 	for range 20 {

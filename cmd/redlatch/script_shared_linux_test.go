@@ -288,7 +288,8 @@ func TestCtrlZJustAfterPrompt(t *testing.T) {
 	}
 }
 
-// A pager receives Ctrl-Z only once, even if an earlier step has stopped late. It would otherwise stop again after fg.
+// A pager receives Ctrl-Z only once, even if an earlier step has stopped late. A second signal would stop the pager
+// again after fg.
 func TestCtrlZAfterLateStop(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, map[string]string{

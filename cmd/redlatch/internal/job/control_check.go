@@ -34,8 +34,8 @@ func (c *control) check(ctx context.Context) {
 	}
 }
 
-// repeatStop stops the group of the stopped program again if a process still runs that check has continued. Ctrl-Z may have
-// stopped that process earlier than the program, and it must not work while this process is stopped.
+// repeatStop sends SIGTSTP to the program's group if a process in c.woken still runs. If Ctrl-Z stops a child earlier than
+// the program, check can continue that child by mistake. The child would then work while the lock is not renewed.
 func (c *control) repeatStop() {
 	stillRuns := func(p process) bool { return !p.stopped && slices.Contains(c.woken, p.identity) }
 	if len(c.woken) > 0 && slices.ContainsFunc(processesOf(c.program), stillRuns) {
