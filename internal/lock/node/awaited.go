@@ -25,7 +25,7 @@ func (n *Node) prepareAwaited(ctx context.Context, req *Errand) context.Context 
 	case req.Retries: // a client that obeys deadlines then leaves a dead connection, but not earlier than with redsync
 		timeout = min(max(n.suspectLimit(req), req.Expiry/20), scope.AwaitLimit)
 	}
-	req.Request = req.Awaiting(patience, timeout)
+	req.SetAwaited(patience, timeout)
 	return scope.Awaited(ctx)
 }
 

@@ -72,18 +72,18 @@ func (n *Node) poolFor(req *Errand) pool.Pool {
 }
 
 // Run sends req, and waits for the answer as long as req allows. Like [pool.Pool.Ask], it can block for longer if the
-// pool is not bounded, so that later commands do not overtake a request that has failed.
-func (n *Node) Run(ctx context.Context, req Errand) (a pool.Answer, err error) {
+// pool is not bounded, so that later commands do not overtake a request that has failed. Run modifies req.
+func (n *Node) Run(ctx context.Context, req *Errand) (a pool.Answer, err error) {
 	start, timeout := time.Now(), req.Limits.Timeout
-	sent, underWay, err := n.waitToSend(ctx, &req, start)
+	sent, underWay, err := n.waitToSend(ctx, req, start)
 	if err == nil {
-		if n.countsRivals(&req, underWay) {
+		if n.countsRivals(req, underWay) {
 			defer n.recordRivals(n.traffic())
 		}
-		a, err = n.deliver(n.watch(ctx, &req), &req, sent, underWay)
-		n.recordExtension(&req, err)
+		a, err = n.deliver(n.watch(ctx, req), req, sent, underWay)
+		n.recordExtension(req, err)
 		if n.end(err, timeout) {
-			n.probe(ctx, &req, spare) // if the request was shorter than a handshake, only a probe can connect
+			n.probe(ctx, req, spare) // if the request was shorter than a handshake, only a probe can connect
 		}
 	}
 	if err == nil {
@@ -123,7 +123,7 @@ func (n *Node) waitToSend(ctx context.Context, req *Errand, start time.Time) (no
 		}
 		underWay, ready := n.begin(now, req)
 		if ready == nil {
-			req.Request = req.Within(left)
+			req.SetPatience(left)
 			return now, underWay, nil
 		}
 		if req.Barrier == nil {
@@ -131,7 +131,7 @@ func (n *Node) waitToSend(ctx context.Context, req *Errand, start time.Time) (no
 		}
 		select {
 		case <-ready:
-			req.Request = req.Behind(nil)
+			req.ClearBarrier()
 		case <-time.After(min(req.pace(), left)):
 		case <-ctx.Done():
 			return now, 0, pool.NotSent(ctx.Err())
@@ -145,11 +145,7 @@ func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underW
 		ctx = n.prepareAwaited(ctx, req)
 	}
 	if req.Hard {
-		ctx, lingerer := n.linger(ctx, req)
-		defer lingerer.Stop()
-		a, err = n.askWhenFree(ctx, n.poolFor(req), req.FirstCopy(req.Limits.Timeout), nil)
-		n.measure(start, err)
-		return a, err
+		return n.deliverOnce(ctx, req, start)
 	}
 	hurried := n.hurries(req, underWay)
 	var finish func(context.Context) (pool.Answer, error)
@@ -164,6 +160,15 @@ func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underW
 	defer lingerer.Stop()
 	e := &exchange{Errand: *req, node: n, start: start, hurried: hurried, started: finish}
 	return e.run(ctx)
+}
+
+// deliverOnce implements deliver for a request with a hard limit, which has no second copy.
+func (n *Node) deliverOnce(ctx context.Context, req *Errand, start time.Time) (pool.Answer, error) {
+	ctx, lingerer := n.linger(ctx, req)
+	defer lingerer.Stop()
+	a, err := n.askWhenFree(ctx, n.poolFor(req), req.FirstCopy(req.Limits.Timeout), nil)
+	n.measure(start, err)
+	return a, err
 }
 
 // hurries reports whether the first copy of req must soon give up its connection, so that probes have room.

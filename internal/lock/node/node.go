@@ -86,7 +86,12 @@ func (n *Node) Queue() QueueState { return QueueState(n.queue.Load()) }
 
 // Ask sends q and returns the answer, like [pool.Pool.Ask].
 func (n *Node) Ask(ctx context.Context, q *request.Request, caller Caller) (pool.Answer, error) {
-	return n.send(ctx, &Errand{Request: n.address(q), Caller: caller})
+	req := Errand{Caller: caller}
+	req.Request = *q // in the literal, q would be copied twice
+	n.address(&req.Request)
+	a, err := n.Run(ctx, &req)
+	n.recordFeatures(&req, &a, err)
+	return a, err
 }
 
 // MayAcquire reports whether the client can still send an acquire with the given value, although its caller has given up.
@@ -94,14 +99,13 @@ func (n *Node) MayAcquire(value string) bool {
 	return n.traits.Late != nil && n.traits.Late.MayAcquire(value)
 }
 
-// send sends req, and records whether the node supports wait queues.
-func (n *Node) send(ctx context.Context, req *Errand) (pool.Answer, error) {
-	a, err := n.Run(ctx, *req)
+// recordFeatures records which features the node supports, according to its answer to req.
+func (n *Node) recordFeatures(req *Errand, a *pool.Answer, err error) {
 	if err == nil && !n.scripted.Load() {
 		n.served.Store(true)
 		n.scripted.Store(req.Op != pool.Acquire || req.Explain || req.Wait || req.NeedsFenceOrGuard())
 	}
-	n.recordTest(&req.Request.Request, a)
+	n.recordTest(&req.Request.Request, *a)
 	if !n.guarded.Load() && (a.Guarded || errors.Is(err, pool.ErrQuarantined)) {
 		n.guarded.Store(true)
 	}
@@ -118,5 +122,4 @@ func (n *Node) send(ctx context.Context, req *Errand) (pool.Answer, error) {
 	default: // if wait queues have worked on this node before, assume that they will work again
 		n.queue.CompareAndSwap(int32(QueueUnknown), int32(QueueMissing))
 	}
-	return a, err
 }

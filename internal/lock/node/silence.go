@@ -190,15 +190,15 @@ func (n *Node) Unavailable(ctx context.Context, req *request.Request) error {
 	now := time.Now()
 	condition, state, clogged := n.condition(now, req.Limits.Timeout), n.silence, n.clogged(req)
 	n.mu.Unlock()
-	skipped := &Errand{Request: req.Hardened()}
-	switch {
-	case condition != Unresponsive:
-	case !clogged && now.Sub(state.sent) > n.spacing(skipped)+skipped.pace(): // a partition may have ended since then
-	default:
-		n.probe(ctx, skipped, spare)
-		return pool.NotSent(message.Errorf("%w: the node is asked again after it has answered a probe", noAnswerFor(now.Sub(state.since))))
+	if condition != Unresponsive {
+		return nil
 	}
-	return nil
+	skipped := &Errand{Request: req.Hardened()}
+	if !clogged && now.Sub(state.sent) > n.spacing(skipped)+skipped.pace() { // a partition may have ended since then
+		return nil
+	}
+	n.probe(ctx, skipped, spare)
+	return pool.NotSent(message.Errorf("%w: the node is asked again after it has answered a probe", noAnswerFor(now.Sub(state.since))))
 }
 
 // Silent returns the error of a request that began at the given time, and whose context has ended with err. The result also

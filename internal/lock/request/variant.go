@@ -28,34 +28,21 @@ func (q Request) Hardened() Request {
 	return q
 }
 
-// Awaiting returns the awaited request q with the given Patience, even if q has a hard limit. The pool receives the timeout
-// forClient in any case.
-func (q Request) Awaiting(patience, forClient time.Duration) Request {
-	q.Hard = false
-	q.Patience = patience
-	q.ForClient = forClient
-	return q
-}
-
-// Behind returns q with the given Barrier.
-func (q Request) Behind(barrier <-chan struct{}) Request {
-	q.Barrier = barrier
-	return q
-}
-
-// WithInbox returns q with the channel on which one node notifies this process. The flags tell whether the process is
-// subscribed, and whether the node has shown that it can publish there.
-func (q Request) WithInbox(name string, open, tested bool) Request {
-	q.Inbox = name
-	q.Listens = q.Listens && open
-	q.TestInbox = q.Listens && !tested
-	return q
+// Behind returns a request like q with the given Barrier. If that changes nothing, the result is q itself.
+func (q *Request) Behind(barrier <-chan struct{}) *Request {
+	if barrier == q.Barrier {
+		return q
+	}
+	behind := *q
+	behind.Barrier = barrier
+	return &behind
 }
 
 // FirstCopy returns what a pool receives first.
-func (q Request) FirstCopy(timeout time.Duration) pool.Request {
-	q.Request.Timeout = cmp.Or(q.ForClient, timeout)
-	return q.Request
+func (q *Request) FirstCopy(timeout time.Duration) (first pool.Request) {
+	first = q.Request
+	first.Timeout = cmp.Or(q.ForClient, timeout)
+	return first
 }
 
 // LaterCopy returns what a pool receives while the copy from the given time is unanswered.
@@ -132,12 +119,6 @@ func (q Request) Adoption() Request {
 	q.Wait = true
 	q.OwnKey = true
 	q.extends = true
-	return q
-}
-
-// ForEntry returns the release q for one node. It leaves the wait queue only if the value may have an entry there.
-func (q Request) ForEntry(possible bool) Request {
-	q.Again = q.Again && possible
 	return q
 }
 

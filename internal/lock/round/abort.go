@@ -32,7 +32,8 @@ func (ns *Nodes) Abort(ctx context.Context, c *Claim, q request.Request, acquire
 // abortOnly implements Abort without lanes.
 func (c *Claim) abortOnly(ctx context.Context, n *node.Node, q request.Request) {
 	l := c.ledger(0)
-	own := q.ForEntry(l.MayHaveEntry()).Hardened()
+	own := q.Hardened()
+	own.SetEntry(l.MayHaveEntry())
 	if debt := l.Owed(&own); !debt.Paid() {
 		n.AddPendingNow(ctx, &own, debt)
 	}

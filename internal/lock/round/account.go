@@ -76,14 +76,19 @@ func (c *Claim) open() {
 
 // ask sends q to node i, and keeps the ledger.
 func (c *Claim) ask(ctx context.Context, n *node.Node, i int, q *request.Request, caller node.Caller) (pool.Answer, error) {
-	if q.CleansUp() {
+	switch {
+	case q.CleansUp():
 		return c.release(ctx, n, i, q, caller)
+	case q.LeavesTraces():
+		return c.acquire(ctx, n, i, q, caller)
 	}
-	if !q.LeavesTraces() {
-		return send(ctx, n, q, caller)
-	}
+	return send(ctx, n, q, caller)
+}
+
+// acquire sends q to node i, and records the key or the queue entry that q may leave there.
+func (c *Claim) acquire(ctx context.Context, n *node.Node, i int, q *request.Request, caller node.Caller) (pool.Answer, error) {
 	before := c.update(i, func(l ledger.Ledger) ledger.Ledger { return l.Asking(q) })
-	a, err := send(ctx, n, q, caller)
+	a, err := n.Ask(ctx, q, caller)
 	c.update(i, func(ledger.Ledger) ledger.Ledger { return before.After(q, a, err) })
 	return a, err
 }
@@ -91,7 +96,8 @@ func (c *Claim) ask(ctx context.Context, n *node.Node, i int, q *request.Request
 // release sends the release q to node i, and leaves the rest of the debt to the node's pending releases.
 func (c *Claim) release(ctx context.Context, n *node.Node, i int, q *request.Request, caller node.Caller) (pool.Answer, error) {
 	l := c.ledger(i)
-	own := q.ForEntry(l.MayHaveEntry())
+	own := *q
+	own.SetEntry(l.MayHaveEntry())
 	early := l.Looms() && n.MayAcquire(q.Value) // read first, because the acquire can overtake the release
 	a, err := n.Ask(ctx, &own, caller)
 	if err == nil && a.Resent && c.Owner.Valid() {
@@ -114,8 +120,8 @@ func (c *Claim) release(ctx context.Context, n *node.Node, i int, q *request.Req
 // postpone makes the release q a pending release of node i, if that node is owed one.
 func (c *Claim) postpone(ctx context.Context, n *node.Node, i int, q request.Request) {
 	l := c.ledger(i)
-	own := q.ForEntry(l.MayHaveEntry())
-	pay(ctx, n, &own, l.Owed(&own))
+	q.SetEntry(l.MayHaveEntry())
+	pay(ctx, n, &q, l.Owed(&q))
 }
 
 // pay makes n send the release q in the background until the debt is paid. The debt of a recurring value stays in the
@@ -172,7 +178,7 @@ func (c *Claim) forgetStrays() {
 
 // releaseStrays pays for each stray with the claim's last release q, now or when the stray ends.
 func (c *Claim) releaseStrays(ctx context.Context, q request.Request) {
-	q = q.ForEntry(c.Queued)
+	q.SetEntry(c.Queued)
 	a := &c.account
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/internal/stack"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -34,7 +35,7 @@ type task struct {
 	repair func() // sets a missing key; nil if the task is the request of the Round
 	done   func() // called after a release; nil for other requests
 
-	barrier <-chan struct{} // see [request.Request.Barrier]
+	request *request.Request // that of the Round, behind the barrier of the node; nil for a repair
 }
 
 var errNothingToRelease = pool.NotSent(errors.New("nothing to release: the lock was not acquired on this server"))
@@ -55,11 +56,11 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 			return err, true
 		}
 	}
-	t := task{Round: r}
+	t := task{Round: r, request: &r.q}
 	if r.q.Op == pool.Release {
 		t.done = r.beginCleanup(i)
 	} else {
-		t.barrier = r.nodes.All[i].Barriers.Before(&r.q)
+		t.request = r.q.Behind(r.nodes.All[i].Barriers.Before(&r.q))
 	}
 	r.enqueue(i, t)
 	return nil, false
@@ -99,6 +100,7 @@ func (t task) repeatedBy(later task) bool {
 
 // work runs t, and then the other tasks in the lane of node i.
 func (l *lane) work(i int, t task) {
+	stack.Reserve()
 	defer t.nodes.Background.End()
 	for {
 		t.do(i)
@@ -141,7 +143,7 @@ func (t task) do(i int) {
 		t.repair()
 		return
 	}
-	a, err := t.ask(i, t.barrier)
+	a, err := t.ask(i, t.request)
 	if t.done != nil {
 		t.done()
 	}
@@ -175,8 +177,8 @@ func (r *Round) reasonNotToSend(i int) error {
 	return err
 }
 
-// ask sends the request to node i once the barrier has fallen, and records the result.
-func (r *Round) ask(i int, barrier <-chan struct{}) (pool.Answer, error) {
+// ask sends q, the request of a task, to node i, and records the result.
+func (r *Round) ask(i int, q *request.Request) (pool.Answer, error) {
 	l := &r.claim.Lanes[i]
 	l.mu.Lock()
 	err := r.reasonNotToSend(i)
@@ -198,9 +200,8 @@ func (r *Round) ask(i int, barrier <-chan struct{}) (pool.Answer, error) {
 	}
 	// The request gets the full node timeout, even if it has waited in the lane. With a shorter timeout, a missing
 	// answer would not show that the node is unresponsive. The round has its own timer.
-	q := r.q.Behind(barrier)
-	a, err := r.sendInLane(i, &q)
-	if err == nil && r.claim.restores(&q, a) {
+	a, err := r.sendInLane(i, q)
+	if err == nil && r.claim.restores(q, a) {
 		return r.restore(i)
 	}
 	return a, err

@@ -166,10 +166,10 @@ func (r *Round) askBesideLane(i int, role node.Role) {
 	q := r.q.Behind(n.Barriers.Before(&r.q))
 	a := answer{round: r, node: i}
 	if role != node.LastScout {
-		a.err = n.Unavailable(r.ctx, &q)
+		a.err = n.Unavailable(r.ctx, q)
 	}
 	if a.err == nil {
-		a.Answer, a.err = n.Ask(r.ctx, &q, r)
+		a.Answer, a.err = n.Ask(r.ctx, q, r)
 	}
 	r.answers <- a
 }

@@ -7,7 +7,7 @@ var failoverMutants = []mutant{
 		[]edit{
 			{"internal/lock/node/node.go", "import (", "import (\n\t\"github.com/redlatch/redlatch/internal/lock/ledger\""},
 			{"internal/lock/node/node.go", "\treporter reporter\n", "\treporter reporter\n\tRepeat atomic.Pointer[func()]\n"},
-			{"internal/lock/node/node.go", "n.Run(ctx, *req)\n", "n.Run(ctx, *req)\n\tif req.Op == pool.Release && a.State == pool.Yes {\n\t\tq := &request.Request{Request: req.Request.Request, Limits: request.HardLimit(req.Limits.Timeout)}\n\t\trepeat := func() { n.AddPending(ctx, q, ledger.Ledger{}.Owed(q)) }\n\t\tn.Repeat.Store(&repeat)\n\t}\n"},
+			{"internal/lock/node/node.go", "n.Run(ctx, &req)\n", "n.Run(ctx, &req)\n\tif req.Op == pool.Release && a.State == pool.Yes {\n\t\tq := &request.Request{Request: req.Request.Request, Limits: request.HardLimit(req.Limits.Timeout)}\n\t\trepeat := func() { n.AddPending(ctx, q, ledger.Ledger{}.Owed(q)) }\n\t\tn.Repeat.Store(&repeat)\n\t}\n"},
 			{"internal/lock/line/subscriptions.go", "s.uses[i].joined.lost()\n", "s.uses[i].joined.lost()\n\t\tif repeat := s.nodes.All[i].Repeat.Swap(nil); repeat != nil {\n\t\t\t(*repeat)()\n\t\t}\n"},
 		}, 10000,
 	},

@@ -88,7 +88,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"repair is a vote", "a node whose key Extend has restored counts as one that still had it",
-		[]edit{{"internal/lock/round/lane.go", "r.claim.restores(&q, a)", "q.Op == pool.Extend && a.State == pool.Absent && r.claim.Owner.Valid()"}}, 10000,
+		[]edit{{"internal/lock/round/lane.go", "r.claim.restores(q, a)", "q.Op == pool.Extend && a.State == pool.Absent && r.claim.Owner.Valid()"}}, 10000,
 	},
 	{
 		"Extend creates a key", "Extend sets a key that no longer exists",
