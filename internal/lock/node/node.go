@@ -41,7 +41,6 @@ type Node struct {
 	topUps map[*TopUp]struct{} // those that are not over; guarded by topUpQueue.mu
 	closed bool                // see CloseTopUps; guarded by topUpQueue.mu
 
-	listed     bool // the Node is in Server.users; guarded by the Server's mu
 	background *tasks.Group
 }
 
