@@ -35,6 +35,9 @@ func meanings(r report.Results) map[string]meaning {
 	for _, d := range duels(r) {
 		all[d.figure] = meaning{d.what, d.unit}
 	}
+	for _, m := range moves {
+		all[m.baseline()] = meaning{m.baseline(), perSecond}
+	}
 	each := func(figure string, numbers []int, format string, u unit) {
 		for _, n := range numbers {
 			all[fmt.Sprint(figure, " ", n)] = meaning{fmt.Sprintf(format, n), u}

@@ -18,7 +18,7 @@ func page(rec record) report.Page {
 		Name:         "results",
 		Title:        "Benchmarks",
 		Introduction: "This page compares the speed of redlatch's `Do` and its peers. Other pages compare\n[features](comparison.md) and [faults](parity.md).",
-		Summary:      report.Paragraphs(summaryTable(r), summaryNote, ratiosTable(r), ratiosNote, peakNote(r)+capacityNote(r)+tasksNote(r)),
+		Summary:      report.Paragraphs(summaryTable(r), summaryNote, ratiosTable(r), ratiosNote, peakNote(r)+capacityNote(r)+tasksNote(r), threeServers(r)),
 		LossesTitle:  "Where redlatch loses",
 		LossesNote:   fmt.Sprintf("There are %d comparisons. Bold labels name differences in design, not measured causes.\nA loss within the noise does not occur in every run.", len(duels(r))),
 		Losses:       losses(r),
@@ -125,6 +125,23 @@ func tasksNote(r report.Results) string {
 		gains = append(gains, rates[0]/rates[1])
 	}
 	return fmt.Sprintf("- [Tasks that need no lock](../using.md#do-you-need-a-lock) run %s times as fast without one.\n", report.Range(gains, report.Number))
+}
+
+// threeServers shows redlatch on three servers, beside redsync and beside redlatch on one server.
+func threeServers(r report.Results) string {
+	rows := [][]string{{"", "redlatch, one server", "redlatch, three", "redsync, three", "redlatch / redsync"}}
+	for _, m := range moves {
+		d := m.duel()
+		if !d.measured(r) {
+			return ""
+		}
+		onOne := d.unit.format(r.Median(key(m.baseline(), ours)))
+		ratio := report.Range(ratios(r, redsync, d), report.Ratio)
+		rows = append(rows, []string{m.title, onOne, d.median(r, ours), d.median(r, redsync), ratio})
+	}
+	note := fmt.Sprintf("The servers share the clients' cores. In the last row, the single server is 1 ms away. By default, redsync waits for\n"+
+		"the distant server. With `WithFailFast`, it reaches %s.", farMove.duel().median(r, failFast))
+	return report.Paragraphs("### Three servers", report.Table(rows), note)
 }
 
 const method = "Most figures are medians of five runs. The [full method](../../integration/bench/method.md) has the settings."

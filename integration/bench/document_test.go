@@ -125,6 +125,29 @@ func TestContentionRowsShowTheirLibraries(t *testing.T) {
 	}
 }
 
+func TestPageShowsThreeServers(t *testing.T) {
+	b := &bench{results: make(report.Results)}
+	if got := threeServers(b.results); got != "" {
+		t.Errorf("got %q, want nothing without figures", got)
+	}
+	for _, m := range moves {
+		b.record(m.baseline(), samples{ours: {360}})
+		b.record(m.duel().figure, samples{ours: {240}, redsync: {60}, failFast: {250}})
+	}
+	p := page(record{Results: b.results})
+	got := p.Findings() + report.Table(p.Data)
+	for _, want := range []string{
+		"| free locks, 64 names, local | 360/s | 240/s | 60/s | 4.00 |",
+		"With `WithFailFast`, it reaches 250/s.",
+		"10 ms away | 1 | 0 | 240/s (redlatch) against 250/s (redsync with `WithFailFast`) |",
+		"| only the first of three servers, hot lock, 1 ms away | redlatch on go-redis |  | 1/s | 1 | 360 |",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the page lacks %q:\n%s", want, got)
+		}
+	}
+}
+
 func TestDataHasEveryRun(t *testing.T) {
 	b := &bench{results: report.Results{"new": {1, 2}, "round trip": {1670.2}}}
 	b.record(p99Duel.figure, samples{ours: {3e6}, redsync: {2e6}})

@@ -27,6 +27,9 @@ func duels(r report.Results) (all []duel) {
 		hotNameDuel, earlyFaultDuel, waitingCommands, waitingMemory, severalDuel,
 		allocationDuel, binaryDuel, distantPermitsDuel, peakLostDuel, peakGetsDuel, peakCallsDuel,
 	})
+	for _, m := range moves {
+		all = append(all, m.duel())
+	}
 	return slices.DeleteFunc(all, func(d duel) bool { return !d.measured(r) })
 }
 

@@ -41,23 +41,16 @@ func hotLock(ctx context.Context, b *bench) error {
 	if err != nil {
 		return err
 	}
-	peers := append(hotLockDuel.all(), dropIn)
-	processes, err := openReplicas(ctx, hotLockProcesses, peer.Config{Servers: proxies, Expiry: expiry}, peers)
-	if err != nil {
-		return err
-	}
 	roundTrip, err := ping(ctx, proxies[0])
 	if err != nil {
 		return err
 	}
+	paces, err := hotPaces(ctx, peer.Config{Servers: proxies, Expiry: expiry}, append(hotLockDuel.all(), dropIn))
+	if err != nil {
+		return err
+	}
 	rates, gaps, work := make(samples), make(samples), make(samples)
-	for _, name := range shuffled(peers) {
-		from := soak.Clock() + hotLockWarmUp
-		holds, err := loopAll(processes, worker.LoopArgs{Peer: name, Lock: key("hot", name), Hold: hotLockHold, End: from + hotLockPeriod})
-		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-		p := paceOf(holds, from, from+hotLockPeriod)
+	for name, p := range paces {
 		rates.add(name, p.perSecond)
 		gaps.add(name, float64(p.gap)/float64(roundTrip))
 		work.add(name, float64(p.work))
@@ -66,6 +59,25 @@ func hotLock(ctx context.Context, b *bench) error {
 	b.record(hotLockGap, gaps)
 	b.record(hotLockWork, work)
 	return nil
+}
+
+// hotPaces runs the loops of a hot lock for one peer after the other, in the same processes.
+func hotPaces(ctx context.Context, config peer.Config, peers []peer.Peer) (map[peer.Peer]pace, error) {
+	processes, err := openReplicas(ctx, hotLockProcesses, config, peers)
+	if err != nil {
+		return nil, err
+	}
+	paces := make(map[peer.Peer]pace)
+	for _, name := range shuffled(peers) {
+		from := soak.Clock() + hotLockWarmUp
+		lock := fmt.Sprint("hot ", from) // a new name, because killed processes can leave keys on a slow server
+		holds, err := loopAll(processes, worker.LoopArgs{Peer: name, Lock: lock, Hold: hotLockHold, End: from + hotLockPeriod})
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+		paces[name] = paceOf(holds, from, from+hotLockPeriod)
+	}
+	return paces, nil
 }
 
 // loopAll runs the same loop in all processes at once, and returns the holds of all of them.

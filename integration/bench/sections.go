@@ -21,6 +21,7 @@ var sections = []section{
 	{"awayhandoff", "the handoff in round trips, between two processes 1 ms away", 5, awayHandoff},
 	{"hotlock", "8 processes that acquire one lock 1 ms away in a loop", 5, hotLock},
 	{"hotname", "64 goroutines of one process that contend for a lock 1 ms away", 5, hotName},
+	{"three", "free and hot locks on one server and on three, also with one ten times as far away", 5, three},
 	{"requests", "callers that give up, below and above the capacity of a lock", 5, requests},
 	{"distant", "overloaded locks and saturated permits on a server 40 ms away", 3, distant},
 	{"peak", "held locks and GETs beside a burst that exhausts the client's connections", 3, peak},

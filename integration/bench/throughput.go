@@ -67,20 +67,25 @@ func (l load) measure(ctx context.Context, b *bench) error {
 		}
 		config.Servers = []string{b.cluster[0].Addr()}
 	}
-	p, err := openAll(ctx, config, l.peers)
-	if err != nil {
-		return err
-	}
-	if slices.Contains(l.peers, guarded) { // wait until the restart guard grants locks
-		if _, err := process.Call[[]time.Duration](p, "Pairs", worker.Pairs{Peer: guarded, Number: 1}); err != nil {
-			return err
-		}
-	}
-	rates, err := inTurns(l.peers, l.rounds, func(name peer.Peer) (float64, error) {
-		return process.Call[float64](p, "Rate", worker.RateArgs{Peer: name, Goroutines: l.goroutines, Names: l.names, Lasts: l.turn})
-	})
+	rates, err := l.rates(ctx, config, l.peers)
 	b.record(l.title, rates)
 	return err
+}
+
+// rates starts a process, and returns the calls per second of each of the given peers in each round.
+func (l load) rates(ctx context.Context, config peer.Config, peers []peer.Peer) (samples, error) {
+	p, err := openAll(ctx, config, peers)
+	if err != nil {
+		return nil, err
+	}
+	if slices.Contains(peers, guarded) { // wait until the restart guard grants locks
+		if _, err := process.Call[[]time.Duration](p, "Pairs", worker.Pairs{Peer: guarded, Number: 1}); err != nil {
+			return nil, err
+		}
+	}
+	return inTurns(peers, l.rounds, func(name peer.Peer) (float64, error) {
+		return process.Call[float64](p, "Rate", worker.RateArgs{Peer: name, Goroutines: l.goroutines, Names: l.names, Lasts: l.turn})
+	})
 }
 
 // startCluster starts a Redis Cluster with three masters, unless it is already running.
