@@ -139,8 +139,10 @@ func threeServers(r report.Results) string {
 		ratio := report.Range(ratios(r, redsync, d), report.Ratio)
 		rows = append(rows, []string{m.title, onOne, d.median(r, ours), d.median(r, redsync), ratio})
 	}
-	note := fmt.Sprintf("The servers share the clients' cores. In the last row, the single server is 1 ms away. By default, redsync waits for\n"+
-		"the distant server. With `WithFailFast`, it reaches %s.", farMove.duel().median(r, failFast))
+	far := farMove.duel()
+	note := fmt.Sprintf("The servers share the clients' cores. In the last row, the single server is 1 ms away, and redlatch's runs on three\n"+
+		"servers reach %s. By default, redsync waits for the distant server. With `WithFailFast`, it reaches %s.",
+		report.Range(r[key(far.figure, ours)], far.unit.format), far.median(r, failFast))
 	return report.Paragraphs("### Three servers", report.Table(rows), note)
 }
 

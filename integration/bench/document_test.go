@@ -134,10 +134,12 @@ func TestPageShowsThreeServers(t *testing.T) {
 		b.record(m.baseline(), samples{ours: {360}})
 		b.record(m.duel().figure, samples{ours: {240}, redsync: {60}, failFast: {250}})
 	}
+	b.results[key(farMove.duel().figure, ours)] = []float64{240, 50, 245}
 	p := page(record{Results: b.results})
 	got := p.Findings() + report.Table(p.Data)
 	for _, want := range []string{
 		"| free locks, 64 names, local | 360/s | 240/s | 60/s | 4.00 |",
+		"reach 50/s to 245/s.",
 		"With `WithFailFast`, it reaches 250/s.",
 		"10 ms away | 1 | 0 | 240/s (redlatch) against 250/s (redsync with `WithFailFast`) |",
 		"| only the first of three servers, hot lock, 1 ms away | redlatch on go-redis |  | 1/s | 1 | 360 |",
