@@ -33,7 +33,6 @@ type settings struct {
 	terms      lease.Settings // not embedded, because its fields would become a part of the API
 	prefix     string
 	maxWait    time.Duration // 0: do not wait
-	minHold    time.Duration
 	maxHold    time.Duration // 0: no limit
 	startDelay time.Duration // 0: the work begins at once
 	hooks      []Hook
@@ -112,7 +111,7 @@ func WithPolling(interval time.Duration) Option {
 //
 // [Locker.Close] does not release a lock that the servers keep in this way, and does not wait for it to expire. If
 // [WithRestartGuard] is used as well, its duration must be at least d.
-func WithMinHold(d time.Duration) Option { return func(m *Mutex) { m.minHold = d } }
+func WithMinHold(d time.Duration) Option { return func(m *Mutex) { m.terms.MinHold = d } }
 
 // WithMaxHold limits how long [Locker.Do], [Locker.Lead] and [Locker.Hold] renew a lock. After the duration d, the
 // context of the function or of the [Held] is cancelled with the cause [ErrMaxHold], and the lock is no longer renewed.
@@ -271,12 +270,12 @@ func (s *settings) check() error {
 		return badConfig("the maximum wait is %v: it must be at least 0", s.maxWait)
 	case s.terms.Polling.Enabled && s.terms.Polling.Interval <= 0:
 		return badConfig("the polling interval is %v: it must be positive, such as 150ms", s.terms.Polling.Interval)
-	case s.minHold < 0:
-		return badConfig("the minimum hold is %v: it must be at least 0", s.minHold)
+	case s.terms.MinHold < 0:
+		return badConfig("the minimum hold is %v: it must be at least 0", s.terms.MinHold)
 	case s.maxHold < 0:
 		return badConfig("the maximum hold is %v: it must be at least 0, which is no limit", s.maxHold)
-	case s.terms.Guard != 0 && s.terms.Guard < max(s.terms.Expiry, s.minHold):
-		return badConfig("the restart guard is %v: it must be at least the expiry, %v, and the minimum hold, %v", s.terms.Guard, s.terms.Expiry, s.minHold)
+	case s.terms.Guard != 0 && s.terms.Guard < max(s.terms.Expiry, s.terms.MinHold):
+		return badConfig("the restart guard is %v: it must be at least the expiry, %v, and the minimum hold, %v", s.terms.Guard, s.terms.Expiry, s.terms.MinHold)
 	case s.terms.CounterTTL != 0 && (s.terms.CounterTTL < minCounterTTL || s.terms.CounterTTL > pool.MaxCounterTTL):
 		return badConfig("the time to live of the token counter is %v: it must be from 1m to 24h, or 0 for the default", s.terms.CounterTTL)
 	case s.terms.Grace < 0:

@@ -50,7 +50,7 @@ func (m *Mutex) checkShared() error {
 		option = "WithFence"
 	case m.terms.Polling.Enabled:
 		option = "WithPolling"
-	case m.minHold > 0:
+	case m.terms.MinHold > 0:
 		option = "WithMinHold"
 	case l != nil && l.Lease.Inherited():
 		option = "WithValue"

@@ -70,6 +70,12 @@ func permitCommand(r *rand.Rand) []any {
 		return scriptCommand("release", pool.PermitKey(name, permit), "holder")
 	}
 	client := r.IntN(5)
+	if r.IntN(4) == 0 {
+		return recordedCommand(pool.Request{
+			Op: pool.Release, Name: pool.PermitKey(name, permit), Value: "holder", Inbox: "in", HandOver: true,
+			Pass: &pool.Pass{Name: name, Value: fmt.Sprint("client", client), Permits: permits, Permit: permit},
+		}, true)
+	}
 	return recordedCommand(pool.Request{
 		Op: pool.Check, Name: name, Value: fmt.Sprint("client", client), Inbox: "in", Waited: time.Duration(client-2) * time.Minute,
 		Permits: &pool.PermitRequest{
@@ -85,6 +91,9 @@ func describePermits(reply any, err error) string {
 	list, _ := reply.([]any)
 	if len(list) < 4 {
 		return describeReply(reply, err)
+	}
+	if len(list)%2 == 1 { // the reply of pass.lua
+		return fmt.Sprintf("released %d, %s", list[0], describePermits(list[1:], err))
 	}
 	var offers []string
 	for offer := range slices.Chunk(list[4:], 2) {

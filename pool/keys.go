@@ -151,6 +151,7 @@ type Refusals struct {
 	// When to try a queue again, in Unix nanoseconds. The index is the hash of the lock's name.
 	forbidden, moving [64]atomic.Int64
 	unbooked          [64]atomic.Int64 // the same for bookings
+	unpassed          [64]atomic.Int64 // the same for pass.lua
 
 	missing scriptSet // the scripts that the server lacks
 }

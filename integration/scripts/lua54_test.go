@@ -149,6 +149,10 @@ func anyRequest(random *rand.Rand) pool.Request {
 		req = seeks(req.Value, req.Inbox, 3)
 		req.Listens, req.Permits.Leave, req.Permits.Collect = random.IntN(2) == 0, random.IntN(4) == 0, true
 	case req.AsReader, feature == 1:
+	case req.Op == pool.Release && random.IntN(3) == 0:
+		value := req.Value
+		req = passes(value, req.Inbox, 0, 3)
+		req.Value = value
 	case req.Op == pool.Release && feature == 2:
 		req.RetainAs, req.RetainUntil = "kept", time.Now().Add(100*ms)
 	default:

@@ -455,6 +455,9 @@ func randomPermitRequest(random *rand.Rand, elapsed time.Duration) pool.Request 
 	client := random.IntN(8)
 	k := 2 + client%3
 	req := seeks(strconv.Itoa(client), []string{"", "in", "in", "unheard"}[client%4], k)
+	if random.IntN(8) == 0 {
+		return passes(req.Value, req.Inbox, random.IntN(k), k)
+	}
 	req.Waited = elapsed + time.Duration(client)*ms - time.Duration(random.IntN(3)/2)*3*time.Hour
 	p := req.Permits
 	p.First, p.Count = random.IntN(k), random.IntN(k+1)

@@ -12,7 +12,7 @@ func TestEachScriptHasItsRole(t *testing.T) {
 	scripts := pool.Scripts()
 	for want, names := range map[role.Role][]string{
 		role.Acquires: {"acquire", "wait", "claim", "join+wait", "vote+acquire", "vote+wait", "counterttl+vote+acquire", "counterttl+vote+wait"},
-		role.Releases: {"release", "handover", "retain", "depart+handover", "depart+release"},
+		role.Releases: {"release", "handover", "pass", "retain", "depart+handover", "depart+release"},
 		role.Repeatable: {
 			"extend", "raise+extend", "counterttl+raise+extend", "stay", "check", "permit", "register",
 			"inspect", "inspectlock", "record", "forcerelease", "read", "peek", "scan",

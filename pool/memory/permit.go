@@ -24,3 +24,16 @@ func (n *Node) offerPermits(req pool.Request, now time.Time) pool.Answer {
 	}
 	return a
 }
+
+// pass serves a release that has the field Pass. The caller holds mu.
+func (n *Node) pass(req pool.Request, now time.Time) (pool.Answer, error) {
+	a, err := n.serve(req, now)
+	p := req.Pass
+	applies := req.HandOver && pool.HasHelperKeys(p.Name) && req.Name == pool.PermitKey(p.Name, p.Permit)
+	if err != nil || !applies {
+		return a, err
+	}
+	leave := &pool.PermitRequest{Permits: p.Permits, First: p.Permit, Count: 1, Leave: true}
+	a.Permits = n.offerPermits(pool.Request{Name: p.Name, Value: p.Value, Permits: leave}, now).Permits
+	return a, nil
+}

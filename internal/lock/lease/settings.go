@@ -36,6 +36,7 @@ type Settings struct {
 	NodeTimeout time.Duration // 0: derived from the expiry
 	DriftFactor float64
 	Grace       time.Duration // how long before the expiry the function's context is cancelled
+	MinHold     time.Duration // how long the nodes keep the lock at least
 	Guard       time.Duration // 0: no restart guard
 	CounterTTL  time.Duration // 0: a day
 	Polling     Polling

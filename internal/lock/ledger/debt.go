@@ -64,7 +64,7 @@ func (l Ledger) OwedAfter(q *request.Request, r Receipt) Debt {
 
 // After returns what is left of d after the node has received the release q.
 func (d Debt) After(q *request.Request, r Receipt) Debt {
-	deleted := r.State == pool.Yes && r.Permits == nil // the queue of permits does not tell whether it had an entry
+	deleted := r.State == pool.Yes && q.Permits == nil // the queue of permits does not tell whether it had an entry
 	switch {
 	case r.Err != nil: // the server may be loading, busy, or not yet a master
 		return d.again(d.times, 0)

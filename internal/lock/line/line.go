@@ -27,6 +27,8 @@ type Line struct {
 	queue         processQueue
 	subscriptions subscriptions
 	permitWaiters sync.Map // the *inbox for the value of each Ticket that listens
+
+	offersSeparately atomic.Bool // the latest release of a permit has needed a separate offer
 }
 
 // A Client contains what the Lines over one Redis client share. The zero value is ready for use.

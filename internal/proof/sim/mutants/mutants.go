@@ -240,11 +240,11 @@ var lockMutants = []mutant{
 	},
 	{
 		"retained by wall clock", "a lock is not retained for long enough if the wall clock was set forward",
-		[]edit{{"acquisition.go", "m.minHold - m.terms.Machine.Now().Sub(l.Lease.Acquired())", "m.terms.Machine.Left(l.Lease.Acquired().Add(m.minHold))"}}, 20000,
+		[]edit{{"acquisition.go", "m.terms.MinHold - m.terms.Machine.Now().Sub(l.Lease.Acquired())", "m.terms.Machine.Left(l.Lease.Acquired().Add(m.terms.MinHold))"}}, 20000,
 	},
 	{
 		"retained too long", "the time of WithMinHold counts from the end of the work",
-		[]edit{{"acquisition.go", "m.minHold - ", "m.minHold - 0*"}}, 1000,
+		[]edit{{"acquisition.go", "m.terms.MinHold - ", "m.terms.MinHold - 0*"}}, 1000,
 	},
 	{
 		"two leaders", "Lead does not wait for the function to return after it has lost the lock",

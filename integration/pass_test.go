@@ -1,0 +1,113 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// wantPass checks that the release of each of two permits removes a waiting client from the queue, for an offer.
+func wantPass(t *testing.T, p pool.Pool, name string) {
+	ask := func(req pool.Request) pool.Answer {
+		req.Timeout, req.Expiry = testTimeout, 10*testTimeout
+		a, err := p.Ask(testContext(t), req)
+		must(t, err)
+		return a
+	}
+	for permit := range 2 {
+		key := pool.PermitKey(name, permit)
+		ask(pool.Request{Op: pool.Acquire, Name: key, Value: "holder"})
+		ask(pool.Request{Op: pool.Check, Name: name, Value: "next", Permits: &pool.PermitRequest{Permits: 2}})
+		pass := &pool.Pass{Name: name, Value: "ticket", Permits: 2, Permit: permit}
+		if a := ask(pool.Request{Op: pool.Release, Name: key, Value: "holder", HandOver: true, Pass: pass}); a.State != pool.Yes || a.Permits == nil {
+			t.Errorf("%s: got %+v, want a release with an offer", key, a)
+		}
+		left := ask(pool.Request{Op: pool.Check, Name: name, Value: "next", Permits: &pool.PermitRequest{Permits: 2, Leave: true}})
+		if offers := left.Permits.Offers; len(offers) != 1 || offers[0].Permit != permit {
+			t.Errorf("%s: got the offers %v, want that of the permit %d", key, offers, permit)
+		}
+	}
+}
+
+func TestReleaseOffersItsPermitOnACluster(t *testing.T) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+		nodes := g.Cluster(t, 2)
+		setUserInGuide(t, nodes...)
+		addrs := []string{nodes[0].Addr(), nodes[1].Addr()}
+		pools := poolsOfUser(t, addrs, "")
+		for _, driver := range clusterDrivers {
+			wantPass(t, pools[driver], "nightly-"+driver)
+			wantPass(t, pools[driver], "nightly-{tag}"+driver)
+		}
+		for driver, p := range prefixHook(fixedPrefix).pools(t, addrs) {
+			wantPass(t, p, "{tag}"+driver)
+		}
+		nothingLeft(t, nodes)
+	})
+}
+
+// sharePermits lets a goroutine for each Locker take turns with two permits.
+func sharePermits(t *testing.T, lockers []*redlatch.Locker, name string) {
+	var inUse [2]sync.Mutex
+	work := func(ctx context.Context) error { return exclusively(&inUse[redlatch.Permit(ctx)]) }
+	must(t, concurrently(len(lockers), func(i int) (err error) {
+		for n := 0; n < 5 && err == nil; n++ {
+			err = lockers[i].Do(testContext(t), name, work, longTimeout, redlatch.WithPermits(2))
+		}
+		return err
+	}))
+}
+
+func TestPermitsInAMovingSlot(t *testing.T) {
+	skipIfShort(t)
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+		const prefix = "nightly-{06S}" // the hash slot of the tag is 0, which belongs to the first server
+		nodes := g.Cluster(t, 2)
+		setUserInGuide(t, nodes...)
+		pools := poolsOfUser(t, []string{nodes[0].Addr(), nodes[1].Addr()}, "")
+		var lockers []*redlatch.Locker
+		var held []*redlatch.Mutex
+		for _, driver := range clusterDrivers {
+			l := closingLocker(t, redlatch.New(pools[driver]))
+			lockers = append(lockers, l)
+			for range 2 {
+				m := l.NewMutex(prefix+driver, longTimeout, redlatch.WithPermits(2))
+				lock(t, m)
+				held = append(held, m)
+			}
+		}
+		must(t, nodes[0].MoveSlot(0, nodes[1], 10, sync.OnceFunc(func() {
+			for _, m := range held {
+				unlock(t, m)
+			}
+			sharePermits(t, lockers, prefix)
+		})))
+		for _, driver := range clusterDrivers {
+			sharePermits(t, lockers, prefix+driver)
+		}
+	})
+}
+
+func TestPermitIsReleasedAfterItsQueueWasDenied(t *testing.T) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+		nodes := g.Nodes(t, 1)
+		setUserInGuide(t, nodes...)
+		var held []*redlatch.Mutex
+		for driver, p := range poolsOfUser(t, []string{nodes[0].Addr()}, "") {
+			m := closingLocker(t, redlatch.New(p)).NewMutex(fmt.Sprintf("nightly-%s.", driver), longTimeout, redlatch.WithPermits(2))
+			lock(t, m)
+			held = append(held, m)
+		}
+		eventually(t, "no offers", func() bool { return len(do(t, nodes[0], "KEYS", "*:offers").([]any)) == 0 })
+		setUser(t, nodes[0], "locks", "resetkeys", "~*.", "~*:permit:1", "~*:queue")
+		for _, m := range held {
+			unlock(t, m)
+		}
+		nothingLeft(t, nodes)
+	})
+}
