@@ -258,3 +258,62 @@ func TestReleaseThatMissesTheKeptOfferIsFollowedByAnOffer(t *testing.T) {
 		wantPasses(w, 2*passTrip, 3*passTrip)
 	})
 }
+
+// wantOffersOnFirstNode queues the clients on the first node alone, and checks that they have offers after the release of m.
+func wantOffersOnFirstNode(w *locktest.World, m *redlatch.Mutex, clients ...string) {
+	w.Helper()
+	join := func(client string) *pool.PermitAnswer {
+		a, err := w.Nodes[0].Ask(w.Context(), pool.Request{Op: pool.Check, Name: locktest.Name, Value: client, Permits: &pool.PermitRequest{Permits: 2}})
+		w.Must(err)
+		return a.Permits
+	}
+	for _, client := range clients {
+		join(client)
+	}
+	w.Must(m.Unlock(w.Context()))
+	for _, client := range clients {
+		if a := join(client); len(a.Offers) != 1 {
+			w.Errorf("%s: got %+v, want an offer", client, a)
+		}
+	}
+}
+
+func TestReleaseThatOvertakesTheDropPassesBothPermitsOn(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		moveFarAway(w, func(req *pool.Request) {
+			switch {
+			case req.Permits == nil:
+			case req.Permits.Leave:
+				time.Sleep(passTrip / 4)
+			default: // the other nodes offer permit 0
+				req.Permits = &pool.PermitRequest{Permits: 2, First: 1, Count: 1}
+				time.Sleep(passTrip / 4)
+			}
+		})
+		wantOffersOnFirstNode(w, w.Lock(), "a", "b")
+	})
+}
+
+func TestNodeThatHasRefusedThePermitOffersItToo(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		moveFarAway(w)
+		for permit := range 2 {
+			w.Nodes[0].Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: pool.PermitKey(locktest.Name, permit), Value: "another", Expiry: time.Second})
+		}
+		m := w.Lock()
+		time.Sleep(2 * time.Second)
+		wantOffersOnFirstNode(w, m, "a")
+	})
+}
+
+// Unlike package memory, the script needs the inbox to find the offer of a client that has listened.
+func TestReleaseOfAPermitNamesTheInbox(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		moveFarAway(w, func(req *pool.Request) {
+			if req.Inbox == "" {
+				ignorePass(req)
+			}
+		})
+		wantPasses(w, 0, 2*passTrip)
+	})
+}
