@@ -298,10 +298,11 @@ func TestNodeThatHasRefusedThePermitOffersItToo(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		moveFarAway(w)
 		for permit := range 2 {
-			w.Nodes[0].Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: pool.PermitKey(locktest.Name, permit), Value: "another", Expiry: time.Second})
+			w.Nodes[0].Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: pool.PermitKey(locktest.Name, permit), Value: "another", Expiry: time.Hour})
 		}
 		m := w.Lock()
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * passTrip)
+		w.Nodes[0].Ask(w.Context(), pool.Request{Op: pool.Release, Name: pool.PermitKey(locktest.Name, m.Permit()), Value: "another"})
 		wantOffersOnFirstNode(w, m, "a")
 	})
 }
