@@ -3,6 +3,8 @@ package line_test
 import (
 	"context"
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -132,6 +134,30 @@ func TestSeparateOfferCostsOneRoundTrip(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A short turn sends no request to drop its offer, for which the release would have to wait.
+func TestSeparateOfferCostsAShortTurnNoMore(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		moveFarAway(w, ignorePass)
+		w.Lock()
+		const lasts = 100 * passTrip
+		ctx, cancel := context.WithTimeout(w.Context(), lasts)
+		defer cancel()
+		var turns atomic.Int64
+		var workers sync.WaitGroup
+		for range 4 {
+			workers.Go(func() {
+				for ctx.Err() == nil {
+					w.Locker.Do(ctx, locktest.Name, func(context.Context) error { turns.Add(1); return nil })
+				}
+			})
+		}
+		workers.Wait()
+		if got := turns.Load(); got < 30 {
+			w.Errorf("got %d turns in %v, want about one in three round trips", got, lasts)
+		}
+	})
 }
 
 // takeTurn releases the permit of holder, and returns when next has acquired it.

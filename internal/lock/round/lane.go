@@ -100,7 +100,7 @@ func (t task) repeatedBy(later task) bool {
 
 // work runs t, and then the other tasks in the lane of node i.
 func (l *lane) work(i int, t task) {
-	stack.Reserve() // a request just fits: if larger frames make the stack grow again, free locks lose 7 % of their rate
+	stack.Reserve() // a request just fits: if larger frames make the stack grow again, free locks lose about 7 % of their rate
 	defer t.nodes.Background.End()
 	for {
 		t.do(i)
