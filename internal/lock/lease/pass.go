@@ -42,13 +42,6 @@ func (t *Ticket) PassedBy(r *Release) bool {
 	return !keptOffer || len(t.dropped(r.tally.Answers)) > 0
 }
 
-// OutlastsOffer reports whether the offer of the released permit to its holder would lapse before a further request arrives.
-// The notification, the acquire and the way of that request add two round trips to the turn.
-func (r *Release) OutlastsOffer(roundTrip time.Duration) bool {
-	turn := r.lease.now().Sub(r.lease.Acquired())
-	return turn+2*roundTrip > pool.Reservation
-}
-
 // OfferAfter makes the offers that the successful release r has not made. For took, see [Ticket.Leave]. It waits briefly,
 // because the program may exit when the release returns.
 func (t *Ticket) OfferAfter(r *Release, took time.Duration) {

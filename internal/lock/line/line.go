@@ -28,8 +28,7 @@ type Line struct {
 	subscriptions subscriptions
 	permitWaiters sync.Map // the *inbox for the value of each Ticket that listens
 
-	// offersLapse means that releases of permits need a separate offer, which has come after the end of a holder's own offer.
-	offersLapse atomic.Bool
+	offersSeparately atomic.Bool // the latest release of a permit has needed a separate offer
 }
 
 // A Client contains what the Lines over one Redis client share. The zero value is ready for use.

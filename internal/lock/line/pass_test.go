@@ -136,11 +136,15 @@ func TestSeparateOfferCostsOneRoundTrip(t *testing.T) {
 	}
 }
 
-// A short turn sends no request to drop its offer, for which the release would have to wait.
+// The release after a short turn does not wait for the request that drops the offer, whatever turns came before.
 func TestSeparateOfferCostsAShortTurnNoMore(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		moveFarAway(w, ignorePass)
 		w.Lock()
+		long := w.Lock()
+		time.Sleep(time.Second)
+		w.Must(long.Unlock(w.Context()))
+
 		const lasts = 100 * passTrip
 		ctx, cancel := context.WithTimeout(w.Context(), lasts)
 		defer cancel()
