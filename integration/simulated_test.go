@@ -12,9 +12,9 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch/integration/lab/sim"
 	"github.com/redlatch/redlatch/integration/scripts"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/internal/proof/sim"
 	"github.com/redlatch/redlatch/pool"
 )
 

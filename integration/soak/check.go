@@ -9,7 +9,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/redlatch/redlatch/internal/proof/history"
+	"github.com/redlatch/redlatch/integration/lab/sim/history"
 )
 
 // A Verdict is the result of [Check].

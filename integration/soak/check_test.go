@@ -8,7 +8,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/redlatch/redlatch/internal/proof/history"
+	"github.com/redlatch/redlatch/integration/lab/sim/history"
 )
 
 // call returns the record of a successful call by the given client. All such records use the same lock name.

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/proof/history"
+	"github.com/redlatch/redlatch/integration/lab/sim/history"
 )
 
 // The type clients manages the client processes of a round. Each process occupies a numbered slot. When a process is

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/proof/history"
+	"github.com/redlatch/redlatch/integration/lab/sim/history"
 )
 
 // A call is reported as too slow only if it exceeds its expected duration by more than this tolerance. The value is

@@ -12,8 +12,8 @@ import (
 	"github.com/anishathalye/porcupine"
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch/integration/lab/sim/history"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/internal/proof/history"
 )
 
 // The constant faults is the name of the column that shows the faults of nodes and clients.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/worker"
-	"github.com/redlatch/redlatch/integration/internal/process"
-	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/lab/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/lab/internal/process"
+	"github.com/redlatch/redlatch/integration/lab/internal/report"
 )
 
 // awayHandoffTime is the figure of awayHandoffDuel before its division by the round trip.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/task"
-	"github.com/redlatch/redlatch/integration/bench/internal/worker"
-	"github.com/redlatch/redlatch/integration/internal/report"
-	"github.com/redlatch/redlatch/integration/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/lab/bench/internal/task"
+	"github.com/redlatch/redlatch/integration/lab/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/lab/internal/report"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/peer"
 )
 
 // A meaning describes a figure for the readers of results.csv.

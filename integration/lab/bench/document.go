@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/task"
-	"github.com/redlatch/redlatch/integration/bench/internal/worker"
-	"github.com/redlatch/redlatch/integration/internal/report"
-	"github.com/redlatch/redlatch/integration/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/lab/bench/internal/task"
+	"github.com/redlatch/redlatch/integration/lab/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/lab/internal/report"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/peer"
 )
 
 // page returns the contents of results.md and results.csv.
@@ -146,7 +146,7 @@ func threeServers(r report.Results) string {
 	return report.Paragraphs("### Three servers", report.Table(rows), note)
 }
 
-const method = "Most figures are medians of five runs. The [full method](../../integration/bench/method.md) has the settings."
+const method = "Most figures are medians of five runs. The [full method](../../integration/lab/bench/method.md) has the settings."
 
 // about describes the run. The argument info is the server's reply to INFO.
 func about(info string, quick bool) string {

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redlatch/redlatch/integration/internal/report"
-	"github.com/redlatch/redlatch/integration/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/lab/internal/report"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/peer"
 )
 
 // rates returns results in which each peer under each load has the given throughput, or else a throughput of 1,000.
@@ -179,7 +179,7 @@ func TestRenderUsesTheSavedFigures(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.out = t.TempDir()
-	for from, to := range map[string]string{"../../README.md": s.hosts.Readme, "../../docs/from-redsync.md": s.hosts.Guide} {
+	for from, to := range map[string]string{"../../../README.md": s.hosts.Readme, "../../../docs/from-redsync.md": s.hosts.Guide} {
 		text, err := os.ReadFile(from)
 		if err := errors.Join(err, os.WriteFile(to, text, 0o644)); err != nil {
 			t.Fatal(err)

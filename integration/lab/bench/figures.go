@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/internal/report"
-	"github.com/redlatch/redlatch/integration/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/lab/internal/report"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/peer"
 )
 
 // samples contains the values of one run: for each peer, one value per round.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/lab/bench/internal/worker"
 )
 
 func TestPaceCountsOnlyThePeriod(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/worker"
-	"github.com/redlatch/redlatch/integration/internal/process"
-	"github.com/redlatch/redlatch/integration/internal/report"
-	"github.com/redlatch/redlatch/integration/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/lab/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/lab/internal/process"
+	"github.com/redlatch/redlatch/integration/lab/internal/report"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/peer"
 )
 
 var (

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/lab/internal/report"
 )
 
 // A cause is a difference in design by which the page groups losses. Its text states what redlatch does, and is true

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/worker"
-	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/lab/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/lab/internal/process"
 )
 
 func TestMain(m *testing.M) {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/lab/internal/report"
 )
 
 // A record contains all that the page needs from a benchmark.

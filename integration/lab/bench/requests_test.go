@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/internal/rig/workload"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/workload"
 )
 
 func TestOutcome(t *testing.T) {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/worker"
-	"github.com/redlatch/redlatch/integration/internal/process"
-	"github.com/redlatch/redlatch/integration/internal/report"
-	"github.com/redlatch/redlatch/integration/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/lab/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/lab/internal/process"
+	"github.com/redlatch/redlatch/integration/lab/internal/report"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/peer"
 )
 
 // several compares DoAll of 100 free names with nested calls of Do and with redislock, on a server that is 1 ms away.

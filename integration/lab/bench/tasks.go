@@ -8,9 +8,9 @@ import (
 	"github.com/redis/go-redis/v9"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/task"
-	"github.com/redlatch/redlatch/integration/bench/internal/worker"
-	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/lab/bench/internal/task"
+	"github.com/redlatch/redlatch/integration/lab/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/lab/internal/process"
 )
 
 // The function tasks measures the throughput of 16 processes for each task. It compares three versions: a single step,

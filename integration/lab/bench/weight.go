@@ -8,9 +8,9 @@ import (
 	"os/exec"
 	"path/filepath"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/worker"
-	"github.com/redlatch/redlatch/integration/internal/process"
-	"github.com/redlatch/redlatch/integration/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/lab/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/lab/internal/process"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/peer"
 )
 
 var (
@@ -51,7 +51,7 @@ func binaries(ctx context.Context, b *bench) error {
 	defer os.RemoveAll(dir)
 	megabytes := make(map[string]float64)
 	for _, program := range []string{"plain", "redlatch", "redsync"} {
-		binary, source := filepath.Join(dir, program), "github.com/redlatch/redlatch/integration/bench/testdata/"+program
+		binary, source := filepath.Join(dir, program), "github.com/redlatch/redlatch/integration/lab/bench/testdata/"+program
 		if output, err := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", binary, source).CombinedOutput(); err != nil {
 			return fmt.Errorf("go build: %w: run the benchmark in the repository\n%s", err, output)
 		}

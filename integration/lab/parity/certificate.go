@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/internal/rig"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig"
 )
 
 // newCertificate returns a self-signed certificate for 127.0.0.1 in PEM format, without and with its key.

@@ -3,7 +3,7 @@ package main
 import (
 	"time"
 
-	"github.com/redlatch/redlatch/integration/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/peer"
 )
 
 // A contender is a lock library.

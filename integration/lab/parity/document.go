@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/lab/internal/report"
 )
 
 // page returns the contents of parity.md and parity.csv. The argument about describes the run.
@@ -142,5 +142,5 @@ func connectionRatios(rows []row) (ratios []float64) {
 	return ratios
 }
 
-const method = "The [full method](../../integration/parity/method.md) defines the situations, limits and noise, and the margins for\n" +
+const method = "The [full method](../../integration/lab/parity/method.md) defines the situations, limits and noise, and the margins for\n" +
 	"connections and turns that do not count as worse."

@@ -9,7 +9,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/lab/internal/process"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 

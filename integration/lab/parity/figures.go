@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/internal/report"
-	"github.com/redlatch/redlatch/integration/internal/rig/workload"
+	"github.com/redlatch/redlatch/integration/lab/internal/report"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/workload"
 )
 
 // A span is an interval on soak.Clock.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/lab/internal/report"
 )
 
 // settings contains the values of the flags.
@@ -37,7 +37,7 @@ parity runs redsync, the drop-in and Do side by side, on Redis servers that it s
 arguments, it runs situations that contain every pair of values, and loads with deadlines. An argument names other
 situations, such as cluster/rueidis/saturated/none. Each part of an argument can list several values, separated by
 commas, or be "all".
-Figures appear in the order redsync/drop-in/Do. The file integration/parity/method.md defines them, and these values:
+Figures appear in the order redsync/drop-in/Do. The file integration/lab/parity/method.md defines them, and these values:
 
   deployments  %s
   clients      %s

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/internal/rig/workload"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/workload"
 )
 
 const (

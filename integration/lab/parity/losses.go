@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/lab/internal/report"
 )
 
 // losses returns a loss for each figure of each row that is worse than redsync's by any amount, beginning with the most

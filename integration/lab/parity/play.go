@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redlatch/redlatch/integration/internal/process"
-	"github.com/redlatch/redlatch/integration/internal/rig/workload"
+	"github.com/redlatch/redlatch/integration/lab/internal/process"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/workload"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/integration/soak"
 )

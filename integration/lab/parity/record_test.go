@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/internal/report"
-	"github.com/redlatch/redlatch/integration/internal/rig/workload"
+	"github.com/redlatch/redlatch/integration/lab/internal/report"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/workload"
 )
 
 // observedRows returns the rows of a full run in which Do has a second holder everywhere, and the first row has failed.
@@ -47,7 +47,7 @@ func TestRenderRepeatsThePageOfTheFullRun(t *testing.T) {
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v, want no page after a partial run", err)
 	}
-	for from, to := range map[string]string{"../../README.md": hosts.Readme, "../../docs/from-redsync.md": hosts.Guide} {
+	for from, to := range map[string]string{"../../../README.md": hosts.Readme, "../../../docs/from-redsync.md": hosts.Guide} {
 		text, err := os.ReadFile(from)
 		if err := errors.Join(err, os.WriteFile(to, text, 0o644)); err != nil {
 			t.Fatal(err)

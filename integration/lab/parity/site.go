@@ -12,9 +12,9 @@ import (
 	"github.com/rs/zerolog"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redlatch/redlatch/integration/internal/report"
-	"github.com/redlatch/redlatch/integration/internal/rig"
-	"github.com/redlatch/redlatch/integration/internal/rig/workload"
+	"github.com/redlatch/redlatch/integration/lab/internal/report"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/workload"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool/pooltest"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redlatch/redlatch/integration/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/peer"
 )
 
 // A deployment is a kind of server installation.

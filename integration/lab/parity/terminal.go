@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/lab/internal/report"
 )
 
 // details describes a run for a terminal, without the figures that are 0 for all contenders. If verbose is true, it adds

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/lab/internal/report"
 )
 
 // The limits for waiting, as ratios to redsync's figures.

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/internal/rig/peer"
-	"github.com/redlatch/redlatch/integration/internal/rig/workload"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/workload"
 	"github.com/redlatch/redlatch/integration/soak"
 )
 

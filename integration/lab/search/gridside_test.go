@@ -76,7 +76,7 @@ func fingerprint(t *testing.T, dir string) string {
 			hash.Write(text)
 		}
 	}
-	modules, err := os.ReadFile(filepath.Join(dir, "../go.mod"))
+	modules, err := os.ReadFile(filepath.Join(dir, "../../go.mod"))
 	must(t, err)
 	for line := range strings.Lines(string(modules)) {
 		if !strings.Contains(line, "github.com/redlatch/") { // each pin changes these lines

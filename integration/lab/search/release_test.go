@@ -20,7 +20,7 @@ import (
 
 // One program cannot contain two versions of redlatch, so a release plays in a process of its own.
 
-const repository = "../.."
+const repository = "../../.."
 
 var releases = sync.OnceValue(func() []history.Release {
 	all, err := history.Releases(repository)
@@ -67,7 +67,7 @@ func (std *standard) prepare(t *testing.T) {
 func build(t *testing.T, sources string) (program string, err error) {
 	program = filepath.Join(t.TempDir(), "search")
 	for _, suffix := range []string{".mod", ".sum"} {
-		text, err := os.ReadFile("../go" + suffix)
+		text, err := os.ReadFile("../../go" + suffix)
 		must(t, err)
 		text = localModule.ReplaceAllFunc(text, func(target []byte) []byte {
 			return fmt.Appendf(nil, "=> %q", sources+strings.TrimPrefix(string(target), "=> .."))

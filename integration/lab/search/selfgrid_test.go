@@ -196,15 +196,15 @@ func TestGridFailsWithoutAnAcceptedLoss(t *testing.T) {
 
 func TestRunsAreKeptUntilTheSearchChanges(t *testing.T) {
 	module := t.TempDir()
-	dir := filepath.Join(module, "search")
-	must(t, os.Mkdir(dir, 0o700))
+	dir := filepath.Join(module, "lab", "search")
+	must(t, os.MkdirAll(dir, 0o700))
 	for _, step := range []struct {
 		file, text string
 		plays      int
 	}{
-		{"../go.mod", "redigo v1\n", 2},
-		{"../go.mod", "redigo v1\ngithub.com/redlatch/redlatch v2\n", 0},
-		{"../go.mod", "redigo v2\n", 2},
+		{"../../go.mod", "redigo v1\n", 2},
+		{"../../go.mod", "redigo v1\ngithub.com/redlatch/redlatch v2\n", 0},
+		{"../../go.mod", "redigo v2\n", 2},
 		{"run_test.go", "a", 2},
 		{"run_test.go", "a", 0},
 		{"run_test.go", "b", 2},

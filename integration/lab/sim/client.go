@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/lab/sim/history"
 	"github.com/redlatch/redlatch/internal/dropin"
-	"github.com/redlatch/redlatch/internal/proof/history"
 	"github.com/redlatch/redlatch/pool"
 )
 

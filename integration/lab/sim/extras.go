@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/proof/history"
+	"github.com/redlatch/redlatch/integration/lab/sim/history"
 )
 
 // Half of the scenarios test additional features: Do, fencing tokens, the restart guard, Close, and the replacement of

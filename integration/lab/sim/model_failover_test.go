@@ -4,7 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/redlatch/redlatch/internal/proof/model"
+	"github.com/redlatch/redlatch/integration/lab/model"
 	"github.com/redlatch/redlatch/pool"
 )
 

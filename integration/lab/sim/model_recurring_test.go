@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/proof/model"
+	"github.com/redlatch/redlatch/integration/lab/model"
 	"github.com/redlatch/redlatch/pool"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math/bits"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/proof/history"
+	"github.com/redlatch/redlatch/integration/lab/sim/history"
 	"github.com/redlatch/redlatch/quorum"
 )
 

@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"github.com/redlatch/redlatch/internal/proof/history"
+	"github.com/redlatch/redlatch/integration/lab/sim/history"
 )
 
 // A failed call waits for its cleanup for three round trips, within these bounds and the node timeout.

@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"github.com/redlatch/redlatch/internal/proof/history"
+	"github.com/redlatch/redlatch/integration/lab/sim/history"
 )
 
 // Each generator in this file rewrites a scenario to produce a sequence of events that random scenarios hardly ever

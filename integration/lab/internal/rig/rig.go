@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/lab/internal/process"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 

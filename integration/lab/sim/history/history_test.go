@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/proof/history"
+	"github.com/redlatch/redlatch/integration/lab/sim/history"
 )
 
 func call(client string, op history.Op, start, end, until time.Duration) history.Call {

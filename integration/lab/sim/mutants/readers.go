@@ -8,7 +8,7 @@ func (m *mutant) needsReaders() bool {
 }
 
 // simulatedReaders is the simulator's version of the readers' scripts.
-const simulatedReaders = "internal/proof/sim/readerset.go"
+const simulatedReaders = "integration/lab/sim/readerset.go"
 
 // readerMutants contains bugs in WithShared. The simulator runs no Lua, so a mutant for a bug in a script edits the
 // simulated server, and shows that the judge notices the consequences.

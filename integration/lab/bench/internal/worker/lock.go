@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/peer"
 )
 
 // None is an empty type for methods without arguments or without a reply.

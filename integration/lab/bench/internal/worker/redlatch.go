@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/integration/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/peer"
 )
 
 // HoldArgs contains the number of locks that Hold acquires, and the prefix of their names.

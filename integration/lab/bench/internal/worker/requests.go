@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/internal/rig/peer"
-	"github.com/redlatch/redlatch/integration/internal/rig/workload"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/workload"
 )
 
 // RequestArgs contains the arguments of [Worker.Requests].

@@ -8,7 +8,7 @@ import (
 	"github.com/bsm/redislock"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/redlatch/redlatch/integration/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/peer"
 )
 
 // SeveralArgs contains the arguments of [Worker.Several].

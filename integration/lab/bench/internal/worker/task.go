@@ -9,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/integration/bench/internal/task"
+	"github.com/redlatch/redlatch/integration/lab/bench/internal/task"
 	"github.com/redlatch/redlatch/pool/goredis"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/peer"
 	"github.com/redlatch/redlatch/integration/soak"
 )
 
