@@ -255,15 +255,6 @@ type origin struct {
 	outvoted bool    // the keys of other clients leave no quorum
 }
 
-// setOp records that err, which may be nil, is the result of the given operation, and returns err. The first call for
-// an error must come before other goroutines receive the error. Later calls only read.
-func setOp(op pool.Op, err error) error {
-	if f, ok := err.(*failure); ok && f.origin.op == 0 {
-		f.origin.op = op
-	}
-	return err
-}
-
 // Is lets errors.Is match the deprecated errors.
 func (f *failure) Is(target error) bool {
 	switch target {

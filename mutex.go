@@ -8,6 +8,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/lock/line"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -142,6 +143,36 @@ func (m *Mutex) lockCall(ctx context.Context, tries int) error {
 	return err
 }
 
+// lock acquires the lock, and calls the hooks. The caller counts as a task of the background group.
+func (m *Mutex) lock(ctx context.Context, limits line.Limits) (*acquisition, error) {
+	start := m.clock()
+	l, waited, err := m.acquire(ctx, limits)
+	if err != nil {
+		scope.WaitForCleanup(ctx)
+		return nil, m.reportFailure(ctx, start, waited, err)
+	}
+	m.notifyLock(ctx, start, l, waited, nil)
+	return l, nil
+}
+
+// acquire acquires the lock. It also reports whether the call had to wait.
+func (m *Mutex) acquire(ctx context.Context, limits line.Limits) (l *acquisition, waited bool, err error) {
+	if !limits.Resumes() { // otherwise the call was admitted earlier, and must name the silent nodes if ctx has ended
+		if err := m.admit(ctx); err != nil {
+			return nil, false, err
+		}
+	}
+	if m.terms.Permits > 1 {
+		if err := m.beginSeeking(limits.Tries); err != nil {
+			return nil, false, m.failed(err)
+		}
+		defer m.endSeeking()
+	}
+	result := m.locker.line.Acquire(ctx, &m.engine, limits)
+	l, err = m.accept(result)
+	return l, result.Waited, err
+}
+
 // Extend resets the lock's time to live to the full expiry. It returns nil if a quorum of the servers still had the
 // lock and has extended it. In the background, Extend restores the key on servers that have lost it. At the next
 // Extend, these servers count toward the quorum again.
@@ -153,9 +184,6 @@ func (m *Mutex) lockCall(ctx context.Context, tries int) error {
 // The error matches [ErrLost], [ErrNotHeld], [ErrNoQuorum], [ErrConfig], or the error of ctx. A failed Extend does not
 // change the result of Until. After ErrNoQuorum, a retry can succeed.
 func (m *Mutex) Extend(ctx context.Context) error { return m.extendCall(ctx, lease.ByClock) }
-
-// extendByServers implements [dropin.Mutex.Extend].
-func (m *Mutex) extendByServers(ctx context.Context) error { return m.extendCall(ctx, lease.ByServers) }
 
 // Unlock releases the lock on every server. It returns nil if a quorum has confirmed that this client held the lock
 // until now.
@@ -173,20 +201,52 @@ func (m *Mutex) Unlock(ctx context.Context) error {
 	return m.unlock(call, m.current(), lease.Ending{})
 }
 
-// valid returns nil if a quorum of the nodes has the lock's key with the value of this Mutex. It does not check the
-// clock.
-func (m *Mutex) valid(ctx context.Context) error {
-	call := m.locker.begin(ctx)
-	defer call.End()
-	ctx = call
-	l := m.current()
+// unlock releases the lock, and calls the hooks.
+func (m *Mutex) unlock(ctx context.Context, l *acquisition, ending lease.Ending) error {
+	start := m.clock()
+	err := setOp(pool.Release, m.release(ctx, l, ending))
+	if ending.AfterWork && len(m.hooks) > 0 { // the caller's context may have ended, but the hooks have work to do
+		ctx = context.WithoutCancel(scope.Caller(ctx))
+	}
+	if l.showsLoss(ending, err) {
+		l.reportLoss(context.WithoutCancel(ctx), start, err)
+	}
+	m.notifyUnlock(ctx, start, l, ending.Retain > 0, err)
+	return err
+}
+
+// release stops the work under the lock l, and then releases or retains the lock.
+func (m *Mutex) release(ctx context.Context, l *acquisition, ending lease.Ending) error {
 	if err := m.releasable(l); err != nil {
 		return m.failed(err)
 	}
-	if ctx.Err() != nil {
-		return m.failed(lease.Ended(ctx)...)
+	wasLive := ctx.Err() == nil
+	ending.Repeated = l.Lease.End()
+	switch latest := m.current(); {
+	case latest == l:
+		m.engine.Follow(l.Lease)
+	case latest != nil && latest.Lease.Value() == l.Lease.Value(): // the key now belongs to the new lock
+		return m.failed(ErrNotHeld)
 	}
-	return m.errorOf(l.Lease.Check(ctx))
+	if r := l.renewedBy(); r != nil {
+		r.Finish() // this cancels ctx if ctx comes from Do, Lead or Hold for this lock
+		if wasLive && ctx.Err() != nil {
+			ctx = context.WithoutCancel(ctx)
+		}
+	}
+	defer waitForCleanupIfEnded(ctx)
+	return m.errorOf(m.locker.line.Release(ctx, &m.engine, l.HeldLock, ending))
+}
+
+// admit returns an error if a call with the given context must not try to acquire the lock.
+func (m *Mutex) admit(ctx context.Context) error {
+	switch err := m.ready(ctx); {
+	case err != nil:
+		return err
+	case m.locker.isClosed():
+		return m.failed(ErrClosed)
+	}
+	return m.checkNesting(ctx)
 }
 
 // ready returns an error if the configuration is invalid or ctx has ended. The settings are checked on every call,

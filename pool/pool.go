@@ -10,6 +10,8 @@ package pool
 
 import (
 	"context"
+	"sync/atomic"
+	"time"
 )
 
 // A Pool represents one node: an independent lock server, usually a Redis master.
@@ -31,42 +33,114 @@ type Pool interface {
 	Ask(ctx context.Context, req Request) (Answer, error)
 }
 
-// Bounded is implemented by a Pool that can guarantee that Ask returns in time, that is, when its
-// context is done or its timeout has passed. If such a Pool is a Locker's only node, the Locker
-// calls Ask in the caller's goroutine. Otherwise, the Locker starts a goroutine for the call, which
-// is slower but keeps a hung driver from blocking the caller. The conformance tests of package
-// pooltest check the guarantee.
-type Bounded interface {
-	Pool
+// Redis is a node backed by a Redis server, or by another server with the same protocol.
+//
+// A lock is a string key with the lock's name and a time to live. The value of the key identifies
+// the client that holds the lock. Helper keys store the wait queue and the counter of fencing
+// tokens. If the server refuses access to the wait queue, the lock works without a queue.
+type Redis struct {
+	commander Commander
+	starter   Starter   // the commander, or nil if it is not a Starter
+	own       ownDriver // the commander, or nil if it does not come from a driver of this project
+	keys      keyCache
+	refusals  *Refusals
 
-	// Bounded reports whether Ask always returns when its context is done or its timeout has
-	// passed, even if the node hangs.
-	Bounded() bool
+	// transit is the server's time at the arrival of the latest booking, minus this machine's time at its start, in milliseconds.
+	transit atomic.Int64
 }
 
-// Identified is implemented by a Pool that can identify its node. Two Pools with equal IDs (==)
-// represent the same node. A Locker rejects a list of Pools that contains the same node twice,
-// since this node would count twice towards the majority that a lock needs.
-type Identified interface {
-	Pool
+var _ Listener = (*Redis)(nil)
 
-	// ID returns a comparable value that identifies the node.
-	ID() any
+// NewRedis returns a node that sends its commands through c.
+func NewRedis(c Commander) *Redis { return NewRedisWithRefusals(c, new(Refusals)) }
+
+// NewRedisWithRefusals is like [NewRedis], for nodes that use the same client. These nodes share r,
+// so a new node does not repeat a request that the server has just refused.
+func NewRedisWithRefusals(c Commander, r *Refusals) *Redis {
+	starter, _ := c.(Starter)
+	own, _ := c.(ownDriver)
+	return &Redis{commander: c, starter: starter, own: own, refusals: r}
 }
 
-// A Listener is a Pool that can notify clients that wait for a lock.
-type Listener interface {
-	Pool
+// Commander returns the Commander of the node. Use it to send other commands to the server.
+func (r *Redis) Commander() Commander { return r.commander }
 
-	// Listen subscribes to the channel named by inbox, which no other client uses. It calls the up
-	// callback once the subscription is active. After that, it passes a waiting client's Value to
-	// the handed callback whenever that client should repeat its Acquire, usually because the node
-	// has handed over the lock. The callback also receives the messages of an [Offer] and a [Handoff].
-	//
-	// The callbacks run one at a time, and never after Listen has returned.
-	//
-	// Listen blocks until ctx is done or the subscription breaks, and returns the reason. The error
-	// matches [ErrNoNotifications] if the failure is permanent, so there is no point in calling
-	// Listen again.
-	Listen(ctx context.Context, inbox string, up func(), handed func(value string)) error
+// Ask implements [Pool]. Usually, it sends one command for each request. If the server has not
+// loaded a script, Ask sends the whole script. If the server denies access to optional helper keys,
+// Ask repeats the request without these keys. If the server has closed the connection, Ask repeats
+// the command. If an Acquire was sent more than once and the key exists, Ask reads the key to find
+// out whether an earlier attempt set it.
+func (r *Redis) Ask(ctx context.Context, req Request) (Answer, error) {
+	c := call{redis: r, ctx: ctx, start: time.Now(), Request: req, resent: !req.FirstSent.IsZero()}
+	return c.conclude(c.ask())
+}
+
+// CanStart reports whether the Commander of the node is a [Starter].
+func (r *Redis) CanStart() bool { return r.starter != nil }
+
+// Start is to [Redis.Ask] what [Starter.Start] is to Do. It returns either the answer, or a function that completes
+// the request. The caller must call that function exactly once.
+func (r *Redis) Start(ctx context.Context, req *Request, wait time.Duration) (a Answer, finish func(context.Context) (Answer, error)) {
+	c := call{redis: r, ctx: ctx, start: time.Now(), Request: *req, resent: !req.FirstSent.IsZero()}
+	if !c.startsWithin(wait) {
+		return Answer{}, c.later((*call).ask)
+	}
+	cmd, err := c.build()
+	if err != nil {
+		return Answer{}, failWith(err)
+	}
+	reply, unfinished := r.starter.Start(ctx, c.Timeout, wait, cmd.args)
+	if unfinished != nil {
+		return Answer{}, c.later(func(c *call) (Answer, error) { return c.complete(cmd, c.waitFor(unfinished)) })
+	}
+	c.sent = true
+	c.noteLoaded(cmd)
+	if c.needsKeyCheck(cmd, reply) { // Start sends only one command
+		return Answer{}, c.later((*call).checkResentAcquire)
+	}
+	answer, err := c.read(cmd, reply)
+	if err != nil {
+		return Answer{}, failWith(err)
+	}
+	return answer, nil
+}
+
+// startsWithin reports whether [Starter.Start] can send the first command of the request with the given wait.
+func (c *call) startsWithin(wait time.Duration) bool {
+	ordinary := !c.Detour && !c.resent && c.RetainAs == ""
+	fits := 0 < wait && wait < c.Timeout
+	return c.redis.CanStart() && ordinary && fits
+}
+
+// build returns the first command of the request, or the reason why the request cannot work.
+func (c *call) build() (prepared, error) {
+	if err := c.validate(); err != nil {
+		return prepared{}, err
+	}
+	required := c.required()
+	if required&withGuard != 0 && c.redis.Rehashes() {
+		return prepared{}, errGuardOnRing
+	}
+	k := c.redis.keys.of(c.Name)
+	if c.Op == Acquire && !c.Wait && !c.Explain && required == 0 {
+		return prepared{args: []any{"SET", k.lock, c.Value, "NX", "PX", c.milliseconds()}}, nil
+	}
+	c.PrepareRetain()
+	if k.queue == nil || c.redis.refusals.Recent(c.Name) {
+		c.noQueue = true
+		c.queueRefused = k.queue != nil && c.redis.refusals.Moving(c.Name)
+	}
+	if c.redis.refusals.refusesBooking(c.Name) {
+		c.Booking = 0
+	}
+	if c.Pass != nil && !c.mayPass() {
+		c.Pass = nil
+	}
+	wanted := c.helpers()
+	if c.noQueue {
+		wanted &^= withQueue
+	}
+	cmd := c.prepare(c.command(k, wanted, c.bookingWords(wanted)))
+	cmd.helpers = wanted
+	return cmd, nil
 }

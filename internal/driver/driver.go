@@ -16,130 +16,110 @@
 package driver
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"io"
-	"net"
-	"strings"
-	"syscall"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/driver/aside"
 	"github.com/redlatch/redlatch/pool"
 )
 
-// WithTimeout returns ctx with the given timeout. A timeout of 0 means no timeout.
-func WithTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
-	if timeout == 0 {
-		return ctx, func() {}
+// Start is like [pool.Redis.Start].
+func (n *Node) Start(ctx context.Context, req pool.Request, wait time.Duration) (pool.Answer, func(context.Context) (pool.Answer, error)) {
+	a, finish := n.Redis.Start(ctx, &req, wait)
+	if finish == nil {
+		return a, nil
 	}
-	return context.WithTimeout(ctx, timeout)
-}
-
-// Ended reports whether ctx is done or its deadline has passed. Checking ctx.Err is not enough: a connection with the
-// same deadline as ctx can time out a moment before ctx is done.
-func Ended(ctx context.Context) bool {
-	end, ok := ctx.Deadline()
-	return ctx.Err() != nil || ok && !time.Now().Before(end)
-}
-
-// EndError returns the error of a call that has stopped because ctx is done or the timeout has
-// passed. It returns the error of ctx if ctx is done, or else an error that matches
-// [pool.ErrNoAnswer].
-func EndError(ctx context.Context, timeout time.Duration) error {
-	switch {
-	case ctx.Err() != nil:
-		return ctx.Err()
-	case Ended(ctx):
-		return context.DeadlineExceeded
+	return a, func(ctx context.Context) (pool.Answer, error) {
+		a, err := finish(ctx)
+		n.Recovery.observe(ctx, err)
+		return a, err
 	}
-	return pool.NoAnswer(timeout)
 }
 
-// Broken reports whether err means that the server has closed the connection. Use [Closed] to
-// convert such an error.
-func Broken(err error) bool {
-	for _, broken := range []error{io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, syscall.ECONNRESET, syscall.EPIPE, syscall.ECONNABORTED} {
-		if errors.Is(err, broken) {
-			return true
-		}
+// A Sender implements the methods Do and Start of a [pool.Starter] for any client library. No library returns promptly
+// in all situations, so each command has its own goroutine. If the caller gives up, the command stays with the library.
+type Sender struct {
+	*State
+
+	// Send passes a command to the client library, after [Outgoing.Begin] has succeeded. It blocks for as long as the
+	// library does, and has the results of [pool.Commander.Do]. The Sender converts timeouts and context errors.
+	Send func(*Call) (reply any, resent bool, err error)
+
+	// Pooled means that each command waits for a connection of its own, so that a cancellation affects no other command.
+	Pooled bool
+
+	// CancelCloses means that the library closes the connection of a cancelled command, so that the reply is lost.
+	CancelCloses bool
+
+	// Overdue is called once for a command that has no prompt reply, unless it is nil. It must not block.
+	Overdue func(context.Context)
+
+	// Whole is the Sender of the cluster client or the Ring that owns this Sender's client, or nil. The owner closes the
+	// client of a server that has left, which does not count as a closed client.
+	Whole *Sender
+
+	trusting bool // errors that blame a closed client are not checked
+}
+
+// Do implements [pool.Commander].
+func (s *Sender) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
+	if err := ctx.Err(); err != nil {
+		return nil, false, pool.NotSent(err)
 	}
-	return false
+	return s.start(ctx, timeout, args).finish(ctx)
 }
 
-// Closed wraps err so that it also matches [pool.ErrClosed].
-func Closed(err error) error { return &closed{err} }
-
-// ReadOnly reports whether err is the error reply READONLY. A server sends this reply if it has
-// become a replica.
-func ReadOnly(err error) bool {
-	return err != nil && strings.HasPrefix(codeFirst(err.Error()), "READONLY ")
-}
-
-// Refusal returns the error for an error reply with the given text. The client library has returned
-// the reply as err.
-func Refusal(text string, err error) *pool.ServerError {
-	return &pool.ServerError{Message: codeFirst(text), Err: err}
-}
-
-// ClusterRefusal is like [Refusal] for a client that follows the redirections of a Redis Cluster. Such a client returns
-// MOVED only while the cluster is changing, so the error must not look like that of a client that knows no cluster.
-func ClusterRefusal(text string, err error) *pool.ServerError {
-	if strings.HasPrefix(text, "MOVED ") {
-		text = "redirected too often: " + text
+// Start implements [pool.Starter].
+func (s *Sender) Start(ctx context.Context, timeout, wait time.Duration, args []any) (any, pool.Finish) {
+	if ctx.Err() != nil {
+		return nil, postpone(s.Do, timeout, args)
 	}
-	return Refusal(text, err)
-}
-
-// codeFirst removes the text that Redis 6 puts before a READONLY error in a script:
-//
-//	ERR Error running script (call to f_0): @user_script:1: @user_script: 1: -READONLY You can't write ...
-func codeFirst(text string) string {
-	if i := strings.Index(text, " -READONLY "); i >= 0 && strings.Contains(text[:i], "Error running script") {
-		return text[i+len(" -"):]
+	c := s.start(ctx, timeout, args)
+	if c.goroutine.WaitFor(ctx, min(wait, c.promptFor())) && c.err == nil && !c.resent {
+		return c.reply, nil
 	}
-	return text
+	return nil, c.finish
 }
 
-// Replaced wraps a READONLY error so that it also matches [pool.ErrClosed]. The caller then repeats
-// the command on another connection.
-func Replaced(err error) error { return &replaced{err} }
+// ReadTimeout implements [Batcher] for a driver that does not know the timeout of its client.
+func (s *Sender) ReadTimeout() time.Duration { return assumedReadTimeout }
 
-type replaced struct{ err error }
-
-func (e *replaced) Error() string        { return e.err.Error() }
-func (e *replaced) Unwrap() error        { return e.err }
-func (e *replaced) Is(target error) bool { return target == pool.ErrClosed }
-
-type closed struct{ err error }
-
-func (e *closed) Error() string        { return pool.ErrClosed.Error() + ": " + e.err.Error() }
-func (e *closed) Unwrap() error        { return e.err }
-func (e *closed) Is(target error) bool { return target == pool.ErrClosed }
-
-// Because replaces err by reason, but keeps the information that nothing was sent.
-func Because(err, reason error) error {
-	if errors.Is(err, pool.ErrNotSent) {
-		return pool.NotSent(reason)
+func (s *Sender) start(ctx context.Context, timeout time.Duration, args []any) *Call {
+	c := &Call{Outgoing: Outgoing{Args: args}, Began: time.Now(), Timeout: cmp.Or(timeout, aside.Forever), sender: s}
+	var deadline time.Time
+	if timeout != 0 {
+		deadline = c.Began.Add(timeout)
 	}
-	return reason
+	c.Context.init(ctx, deadline)
+	c.goroutine.Start(c.Began, (*task)(c))
+	return c
 }
 
-// OwnTimeout converts the error of a command whose own context has not ended. If one of the client's timeouts has passed,
-// such as its dial timeout, the result does not match a context error. Use errors.As to find the original error.
-func OwnTimeout(err error) error {
-	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		return Because(err, ownTimeout{err})
+// postpone returns the Finish function for a command that Start has not sent. The first argument is a method Do.
+func postpone(do func(context.Context, time.Duration, ...any) (any, bool, error), timeout time.Duration, args []any) pool.Finish {
+	start := time.Now()
+	return func(ctx context.Context) (any, bool, error) {
+		return do(ctx, max(timeout-time.Since(start), 1), args...)
 	}
-	return err
 }
 
-type ownTimeout struct{ err error }
+// A task is the work of the goroutine of a Call.
+type task Call
 
-func (e ownTimeout) Error() string      { return e.err.Error() }
-func (e ownTimeout) As(target any) bool { return errors.As(e.err, target) }
-
-// DialFailed reports whether the client could not open a connection.
-func DialFailed(err error) bool {
-	var network *net.OpError
-	return errors.As(err, &network) && network.Op == "dial"
+// Run implements [aside.Task].
+func (t *task) Run() {
+	t.reply, t.resent, t.err = t.sender.Send((*Call)(t))
+	if t.phase.Swap(returned) == connected {
+		t.sender.Usage.add(-1)
+	}
+	if t.err != nil { // the check allocates
+		t.err = t.sender.checkClosed((*Call)(t), t.err)
+	} else if t.sender.closed.Load() { // a wrapper has replaced its closed client
+		t.sender.closed.Store(false)
+	}
+	t.Context.end(context.Canceled)
 }
+
+// Late implements [aside.Task].
+func (t *task) Late() { t.forget() }

@@ -2,7 +2,6 @@ package driver
 
 import (
 	"context"
-	"time"
 
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
@@ -40,19 +39,6 @@ func NewNode(client, shared any, state *State, c pool.Commander) *Node {
 // Ask implements [pool.Pool].
 func (n *Node) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	return n.Recovery.Ask(ctx, req, n.Redis.Ask)
-}
-
-// Start is like [pool.Redis.Start].
-func (n *Node) Start(ctx context.Context, req pool.Request, wait time.Duration) (pool.Answer, func(context.Context) (pool.Answer, error)) {
-	a, finish := n.Redis.Start(ctx, &req, wait)
-	if finish == nil {
-		return a, nil
-	}
-	return a, func(ctx context.Context) (pool.Answer, error) {
-		a, err := finish(ctx)
-		n.Recovery.observe(ctx, err)
-		return a, err
-	}
 }
 
 // Listen implements [pool.Listener].

@@ -6,6 +6,14 @@ import (
 	"github.com/redlatch/redlatch/internal/driver"
 )
 
+// arguments returns the arguments of a command as go-redis receives them.
+func (c *Client) arguments(args []any) []any {
+	if c.ClusterPipelines {
+		return withOneKey(conventional(args))
+	}
+	return conventional(args)
+}
+
 // conventional returns a copy of a command in the form that the methods of go-redis produce. Hooks rely on this form to
 // find the keys: the name is in lower case, and the number of a script's keys is an int. Hooks may edit the copy.
 func conventional(args []any) []any {

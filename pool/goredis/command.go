@@ -1,7 +1,6 @@
 package goredis
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/redis/go-redis/v9"
@@ -40,20 +39,4 @@ func isDirect(client redis.UniversalClient) bool {
 		return true
 	}
 	return false
-}
-
-// process returns the command for a SET NX or a script, and a function that passes it to client.Process.
-func process(ctx context.Context, client redis.UniversalClient, args []any) (goredis.Command, func() (any, error)) {
-	if args[0] == "set" {
-		cmd := redis.NewBoolCmd(ctx, args...)
-		return cmd, func() (any, error) {
-			err := client.Process(ctx, cmd)
-			return driver.SetReply(cmd.Val(), cmp.Or(err, cmd.Err()), redis.Nil)
-		}
-	}
-	cmd := redis.NewCmd(ctx, args...)
-	return cmd, func() (any, error) {
-		err := client.Process(ctx, cmd)
-		return cmd.Val(), cmp.Or(err, cmd.Err())
-	}
 }

@@ -4,30 +4,89 @@ package aside
 
 import (
 	"context"
+	"math"
+	"sync/atomic"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/stack"
 )
 
-// Run calls the "call" function in a separate goroutine and returns its result. If ctx is done first, Run returns
-// ctx.Err and leaves the goroutine running. When the call eventually returns, the goroutine passes the returned value
-// to the "late" function.
-func Run[T any](ctx context.Context, call func() (T, error), late func(T)) (T, error) {
-	f := &function[T]{call: call, late: late}
-	f.Start(time.Now(), f)
-	if !f.WaitFor(ctx, Forever) && f.Abandon() {
-		var none T
-		return none, ctx.Err()
+// Forever is the longest duration for [Call.WaitFor].
+const Forever time.Duration = math.MaxInt64
+
+// A Task is the work of a [Call].
+type Task interface {
+	Run()
+
+	// Late is called after Run if the caller has abandoned the task.
+	Late()
+}
+
+// A Call runs a Task in a separate goroutine. It is [Run] in separate steps, for a caller that embeds it to save
+// allocations. The zero value is ready for one call of Start. One goroutine at a time may use a Call.
+type Call struct {
+	task   Task
+	state  atomic.Int32
+	bell   *bell // rings once when the task has returned
+	waited bool  // the timer of an earlier wait may still ring the bell
+}
+
+// The states of a Call.
+const (
+	running int32 = iota
+	returned
+	abandoned
+)
+
+// Start starts the task at the time now.
+func (c *Call) Start(now time.Time, task Task) {
+	c.task, c.bell = task, takeBell(now)
+	go c.run()
+}
+
+func (c *Call) run() {
+	stack.Reserve()
+	c.task.Run()
+	if c.state.CompareAndSwap(running, returned) {
+		c.bell.ring()
+	} else {
+		c.task.Late()
 	}
-	return f.value, f.err
 }
 
-// A function is the Task of [Run].
-type function[T any] struct {
-	Call
-	call  func() (T, error)
-	late  func(T)
-	value T
-	err   error
+// WaitFor waits until the task has returned, ctx is done, or the duration d has passed. It reports whether the task has
+// returned. Any wait but the first can end early.
+func (c *Call) WaitFor(ctx context.Context, d time.Duration) bool {
+	if c.waited && c.Returned() {
+		return true
+	}
+	b, rung := c.bell, true
+	b.ringAfter(d)
+	if done := ctx.Done(); done == nil {
+		<-b.rung
+	} else {
+		select {
+		case <-b.rung:
+		case <-done:
+			rung = false
+		}
+	}
+	if b.timer.Stop() && rung && !c.waited { // so the task has rung, and no later wait uses the bell
+		b.putBack()
+	}
+	c.waited = true
+	return c.Returned()
 }
 
-func (f *function[T]) Run()  { f.value, f.err = f.call() }
-func (f *function[T]) Late() { f.late(f.value) }
+// Await waits until the task has returned, or the duration d has passed.
+func (c *Call) Await(d time.Duration) {
+	for end := time.Now().Add(d); d > 0 && !c.WaitFor(context.Background(), d); {
+		d = time.Until(end)
+	}
+}
+
+// Abandon records that the caller has stopped waiting. It returns false if the task has already returned.
+func (c *Call) Abandon() bool { return c.state.CompareAndSwap(running, abandoned) }
+
+// Returned reports whether the task has returned.
+func (c *Call) Returned() bool { return c.state.Load() == returned }

@@ -50,12 +50,6 @@ type Outcome struct {
 	vote *round.Round // nil if the try has needed no lane
 }
 
-// Acquire asks the nodes for the lock, without joining a wait queue.
-func (l *Lease) Acquire(ctx context.Context, t Try) Outcome {
-	q := l.tryRequest(t)
-	return l.ask(ctx, &q)
-}
-
 // Join asks the nodes for the lock, and joins the wait queues of those on which another client holds it.
 func (l *Lease) Join(ctx context.Context, t Try, e Entry) Outcome {
 	l.book(e)
@@ -90,42 +84,6 @@ func (l *Lease) undoTakeOver(ctx context.Context, q *request.Request, o *Outcome
 	if hasMinority && q.Adopts() && !l.recurs() { // a key with a recurring value can belong to the next holder
 		l.Leave(ctx, o, false)
 	}
-}
-
-// ask sends q, and holds the lock if a quorum grants it in time.
-func (l *Lease) ask(ctx context.Context, q *request.Request) (o Outcome) {
-	k := l.lock
-	start := l.now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
-	until := k.validUntil(start)
-	o.Tally, o.vote = k.Nodes.Ask(ctx, &l.claim, *q)
-	now := l.now() // read after the last answer
-	o.Elapsed = now.Sub(start)
-	o.Limits = q.Limits
-	switch {
-	case o.Verdict != quorum.Won:
-		o.Failure = k.refusal(ctx, &o.Tally)
-		o.Permanent = k.Nodes.Permanent(&o.Tally)
-	case until.Passed(now), k.prefersRetry(q, o.Elapsed): // the validity is over (S6), or nearly so
-		o.Failure = grantedTooLate()
-	default:
-		l.next = o.Next()
-		l.inDemand = l.next != ""
-		l.fence = o.Fence()
-		o.Failure = l.raiseFence(ctx, &o, until)
-	}
-	o.Won = o.Failure == nil
-	if o.Won {
-		l.hold(start, now, until)
-		l.startTopUp(o.vote, start)
-	}
-	split := o.Votes.Yes != 0 && o.Other != 0
-	if o.Won || split {
-		k.Observer.Voted(ctx, start)
-	}
-	if k.Guard > 0 && !o.Permanent && o.Replied() { // only then have all hooks of the client read the context
-		k.Observer.Guarded(ctx)
-	}
-	return o
 }
 
 // raiseFence makes sure that every later holder receives a greater fencing token than l has. The argument o is the

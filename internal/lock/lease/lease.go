@@ -1,3 +1,10 @@
+// Package lease is the engine of one lock. A [Lease] is one value on one name: it acquires the lock, raises the fencing
+// token, extends and releases the lock, and knows how long the lock is valid. Its requests are written in request.go.
+//
+// Package line decides when to try, and package renewer decides when to extend. Results go up as a [Failure], and events go
+// to an [Observer].
+//
+// Invariant: the validity of a lease begins before its request is sent.
 package lease
 
 import (
@@ -6,9 +13,9 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/round"
-	"github.com/redlatch/redlatch/internal/owner"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
 )
 
 // A Lease is one attempt to acquire a lock. If the attempt succeeds, the Lease is the acquired lock. Until then, only the
@@ -47,128 +54,46 @@ type Lease struct {
 	topUp *round.TopUp // for the nodes that have missed that request; nil with a single node
 }
 
-// A state is a stage in the life of a Lease. It only rises.
-type state uint8
-
-const (
-	trying   state = iota // no quorum has granted the lock
-	held                  // the lock is acquired, although its validity may have ended
-	dropped               // the lock is known to be lost
-	released              // a release has begun
-)
-
-var _ round.Owner = (*Lease)(nil)
-
-// Settings returns the settings of the lock.
-func (l *Lease) Settings() *Settings { return l.lock.Settings }
-
-// Value returns the value of the lock's key.
-func (l *Lease) Value() string { return l.claim.Value }
-
-// Permit returns the number of the permit, which is 0 for a plain lock.
-func (l *Lease) Permit() int { return l.permit }
-
-// Fence returns the fencing token, or 0.
-func (l *Lease) Fence() uint64 { return l.fence }
-
-// Acquired returns when a quorum had granted the lock.
-func (l *Lease) Acquired() time.Time { return l.acquired }
-
-// Inherited reports whether another client has chosen the value.
-func (l *Lease) Inherited() bool { return l.inherited }
-
-// HasSuccessor reports whether the nodes have named a waiting client when they granted the lock. The grant of a booking
-// names none, but counts too: on such a busy lock, the previous holder has often not joined the queue again yet.
-func (l *Lease) HasSuccessor() bool { return l.inDemand }
-
-// Until returns the end of the validity, which is zero if it is unknown.
-func (l *Lease) Until() machine.Deadline {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.until
+// Acquire asks the nodes for the lock, without joining a wait queue.
+func (l *Lease) Acquire(ctx context.Context, t Try) Outcome {
+	q := l.tryRequest(t)
+	return l.ask(ctx, &q)
 }
 
-// Since returns the start of the validity.
-func (l *Lease) Since() time.Time {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.since
-}
-
-// Ended reports whether [Lease.End] was called.
-func (l *Lease) Ended() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.state == released
-}
-
-// Over reports whether the lock was dropped, or a release has begun.
-func (l *Lease) Over() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.state > held
-}
-
-// Holds implements [round.Owner].
-func (l *Lease) Holds() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.state == held && !l.expired(l.now())
-}
-
-// ForfeitIfExpired implements [round.Owner].
-func (l *Lease) ForfeitIfExpired() (holds bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.forfeited = l.forfeited || l.expired(l.now())
-	return l.state == held && !l.forfeited
-}
-
-// Valid implements [round.Owner].
-func (l *Lease) Valid() bool { return !l.Until().Passed(l.now()) }
-
-// Observe implements [round.Owner].
-func (l *Lease) Observe(ctx context.Context, i int, op pool.Op, err error) {
-	l.lock.Observer.Answered(ctx, i, op, err)
-}
-
-// Drop records that the lock is lost, so that it is not extended any more.
-func (l *Lease) Drop() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.state = max(l.state, dropped)
-	l.topUp.Stop()
-}
-
-// End records that a release begins, so that a concurrent extension does not set the key again. It reports whether an
-// earlier release has begun.
-func (l *Lease) End() (repeated bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	repeated = l.state == released
-	l.state = released
-	l.topUp.Stop()
-	return repeated
-}
-
-// Forfeit gives up a held lock whose validity has ended, and reports whether l was such a lock.
-func (l *Lease) Forfeit() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.state != held || !l.expired(l.now()) {
-		return false
+// ask sends q, and holds the lock if a quorum grants it in time.
+func (l *Lease) ask(ctx context.Context, q *request.Request) (o Outcome) {
+	k := l.lock
+	start := l.now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
+	until := k.validUntil(start)
+	o.Tally, o.vote = k.Nodes.Ask(ctx, &l.claim, *q)
+	now := l.now() // read after the last answer
+	o.Elapsed = now.Sub(start)
+	o.Limits = q.Limits
+	switch {
+	case o.Verdict != quorum.Won:
+		o.Failure = k.refusal(ctx, &o.Tally)
+		o.Permanent = k.Nodes.Permanent(&o.Tally)
+	case until.Passed(now), k.prefersRetry(q, o.Elapsed): // the validity is over (S6), or nearly so
+		o.Failure = grantedTooLate()
+	default:
+		l.next = o.Next()
+		l.inDemand = l.next != ""
+		l.fence = o.Fence()
+		o.Failure = l.raiseFence(ctx, &o, until)
 	}
-	l.forfeited = true
-	return true
-}
-
-// Successor returns the lease for the new value that a release from the given time has handed the lock to.
-func (l *Lease) Successor(value string, start time.Time) *Lease {
-	next := l.lock.lease(value, l.claim.Lanes)
-	next.fence = l.fence
-	next.hold(start, l.acquired, l.lock.validUntil(start))
-	next.startTopUp(l.handOver, start)
-	return next
+	o.Won = o.Failure == nil
+	if o.Won {
+		l.hold(start, now, until)
+		l.startTopUp(o.vote, start)
+	}
+	split := o.Votes.Yes != 0 && o.Other != 0
+	if o.Won || split {
+		k.Observer.Voted(ctx, start)
+	}
+	if k.Guard > 0 && !o.Permanent && o.Replied() { // only then have all hooks of the client read the context
+		k.Observer.Guarded(ctx)
+	}
+	return o
 }
 
 // hold records that a quorum has granted the lock.
@@ -182,18 +107,30 @@ func (l *Lease) hold(start, answered time.Time, until machine.Deadline) {
 	l.answered = answered
 }
 
-// expired reports whether the validity is known to have ended. The caller holds mu.
-func (l *Lease) expired(now time.Time) bool { return !l.until.IsZero() && l.until.Passed(now) }
-
-// recurs reports whether a later lock might have the value of l. An inherited value may have been generated.
-func (l *Lease) recurs() bool {
-	if l.inherited && !l.lock.GeneratesValues() {
-		return !owner.IsSigned(l.Value())
-	}
-	return l.lock.valuesRecur()
+// validUntil returns the time until which a lock is valid if its request was sent at the given time.
+func (s *Settings) validUntil(start time.Time) machine.Deadline {
+	return machine.NewDeadline(start.Add(s.Validity()))
 }
 
-// key returns the name of the lock's key.
-func (l *Lease) key() string { return pool.PermitKey(l.lock.Key, l.permit) }
+// Validity returns how long a lock is valid: its expiry, minus an allowance for clock drift (S7).
+func (s *Settings) Validity() time.Duration {
+	expiry := s.Expiry.Truncate(time.Millisecond) // nodes count in whole milliseconds
+	valid := expiry - time.Duration(float64(expiry)*s.DriftFactor)
+	if valid > expiryPrecision && s.subtractsPrecision() {
+		valid -= expiryPrecision
+	}
+	return valid
+}
 
-func (l *Lease) now() time.Time { return l.lock.Machine.Now() }
+// Release releases or retains the lock after [Lease.End], even if ctx has ended. With handOver, the nodes hand the lock to
+// the next client. Release returns when the vote is decided, so that the caller can wake that client at once.
+func (l *Lease) Release(ctx context.Context, e Ending, handOver bool) (r Release) {
+	nodes := l.lock.Nodes
+	r = Release{lease: l, ending: e, request: l.releaseRequest(e, handOver)}
+	r.Wait, r.Lingerer = nodes.Lingering(ctx, &r.request)
+	r.tally, r.vote = nodes.Ask(r.Wait, &l.claim, r.request)
+	if e.Successor != "" {
+		l.handOver = r.vote
+	}
+	return r
+}

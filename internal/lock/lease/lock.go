@@ -1,10 +1,3 @@
-// Package lease is the engine of one lock. A [Lease] is one value on one name: it acquires the lock, raises the fencing
-// token, extends and releases the lock, and knows how long the lock is valid. Its requests are written in request.go.
-//
-// Package line decides when to try, and package renewer decides when to extend. Results go up as a [Failure], and events go
-// to an [Observer].
-//
-// Invariant: the validity of a lease begins before its request is sent.
 package lease
 
 import (

@@ -79,21 +79,6 @@ func (s *Settings) ofExpiry(fraction float64) time.Duration {
 	return max(time.Duration(timeout), 1) // a timeout of 0 would mean no timeout
 }
 
-// validUntil returns the time until which a lock is valid if its request was sent at the given time.
-func (s *Settings) validUntil(start time.Time) machine.Deadline {
-	return machine.NewDeadline(start.Add(s.Validity()))
-}
-
-// Validity returns how long a lock is valid: its expiry, minus an allowance for clock drift (S7).
-func (s *Settings) Validity() time.Duration {
-	expiry := s.Expiry.Truncate(time.Millisecond) // nodes count in whole milliseconds
-	valid := expiry - time.Duration(float64(expiry)*s.DriftFactor)
-	if valid > expiryPrecision && s.subtractsPrecision() {
-		valid -= expiryPrecision
-	}
-	return valid
-}
-
 // keyExpiry returns the expiry, or the default if the expiry is invalid. Unlock must work even with an invalid expiry.
 func (s *Settings) keyExpiry() time.Duration {
 	if s.Expiry < time.Millisecond {

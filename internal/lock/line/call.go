@@ -34,6 +34,13 @@ type call struct {
 
 func (l *Line) newCall(lock *lease.Lock) *call { return &call{line: l, lock: lock} }
 
+// Try acquires the lock without waiting for a holder. If last is true, the caller makes no further try.
+func (l *Line) Try(ctx context.Context, lock *lease.Lock, last bool) Result {
+	c := l.newCall(lock)
+	_, failure := c.tryNow(ctx, last)
+	return c.result(failure)
+}
+
 // waitForLock waits for a plain lock. The last argument is the outcome of an earlier try with c.lease, or nil.
 func (c *call) waitForLock(ctx context.Context, limits Limits, first *lease.Outcome) Result {
 	c.spent = min(limits.Spent, c.lock.LongestWait())

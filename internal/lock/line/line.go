@@ -11,12 +11,13 @@
 package line
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/round"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // A Line manages all goroutines that are waiting to acquire a lock through the same Locker.
@@ -55,10 +56,122 @@ func New(nodes *round.Nodes, clients []*Client, closed <-chan struct{}) *Line {
 	return l
 }
 
+// Limits tells how long a call tries to acquire a lock.
+type Limits struct {
+	Tries   int
+	MaxWait time.Duration
+	Spent   time.Duration // how long the call has just waited for nodes that have failed
+	Askers  int           // how many goroutines may ask for one lock at a time, for permits or as readers
+}
+
+// Resumes reports whether the call begins to wait after a try that has reached no quorum.
+func (l Limits) Resumes() bool { return l.Spent > 0 && l.Tries > 1 }
+
+// A HeldLock is an acquired lock, with all that [Line.Release] needs.
+type HeldLock struct {
+	Lease  *lease.Lease
+	Ticket *lease.Ticket // nil for a plain lock
+
+	span *Span // may be nil if the call has not waited
+}
+
+// A Result is the end of a call. It has either a HeldLock or a Failure.
+type Result struct {
+	HeldLock
+	Failure *lease.Failure
+	Waited  bool
+}
+
+// Acquire blocks until the lock is acquired, a limit is reached, ctx has ended, or the Locker is closed. A lock with
+// permits has one try, or any number of them.
+func (l *Line) Acquire(ctx context.Context, lock *lease.Lock, limits Limits) Result {
+	switch {
+	case lock.Permits > 1:
+		c := l.newCall(lock)
+		c.span = l.spanOf(ctx, lock.Key, 0)
+		return c.result(c.waitForPermit(ctx, c.permitSettings(limits)))
+	case limits.Tries == 1 && lock.ResolvesSplitVotes():
+		return l.Try(ctx, lock, true)
+	case limits.Resumes(), limits.Tries > 1 && l.skipsFirstTry(lock):
+		return l.newCall(lock).waitForLock(ctx, limits, nil)
+	}
+	return l.tryFirst(ctx, lock, limits)
+}
+
+// tryFirst implements Acquire for a lock that is probably free. It begins with a plain SET NX.
+func (l *Line) tryFirst(ctx context.Context, lock *lease.Lock, limits Limits) Result {
+	first, failure := lock.New(0)
+	if failure != nil {
+		return Result{Failure: failure}
+	}
+	last := limits.Tries == 1
+	try := lease.Try{Explain: lock.Shared, Decides: last} // a reader runs a script in any case
+	if !last {
+		try.Left = limits.MaxWait
+	}
+	o := first.Acquire(ctx, try)
+	outOfTime := !o.Limits.Hard && o.Elapsed >= max(limits.MaxWait, o.Limits.Patience)
+	switch {
+	case o.Won:
+		return Result{HeldLock: HeldLock{Lease: first}}
+	case last || o.Ended || o.Permanent, outOfTime:
+		return Result{Failure: first.Abort(ctx, &o)}
+	}
+	c := l.newCall(lock)
+	c.lease = first
+	return c.waitForLock(ctx, limits, &o)
+}
+
+// skipsFirstTry reports whether a call begins to wait at once. Waiting goroutines do not show that a reader must wait.
+func (l *Line) skipsFirstTry(lock *lease.Lock) bool {
+	return !lock.Shared && (lock.OnlyPolls() || l.busy(lock.Key))
+}
+
 // busy reports whether the lock with the given name is probably taken.
 func (l *Line) busy(name string) bool {
 	seen := l.observations().of(name)
 	return seen.contended.lasts() || seen.gap.lasts() || l.queue.has(name)
+}
+
+// Release releases or retains a lock after [lease.Lease.End], and passes the turn to the next client.
+func (l *Line) Release(ctx context.Context, lock *lease.Lock, g HeldLock, e lease.Ending) *lease.Failure {
+	if g.span != nil && !e.Repeated {
+		l.finished(lock.Key, *g.span, lock.Machine.Now().Sub(g.Lease.Acquired()))
+	}
+	if g.Ticket != nil {
+		return l.releasePermit(ctx, lock, g, e)
+	}
+	return l.release(ctx, lock, g, e)
+}
+
+// release sends the release, and wakes the next client.
+func (l *Line) release(ctx context.Context, lock *lease.Lock, g HeldLock, e lease.Ending) *lease.Failure {
+	handOver := !lock.YieldsToPollers() || l.handsOver(lock.Key, g.Lease.HasSuccessor())
+	var start time.Time
+	if e.Pass != nil {
+		start = time.Now()
+	}
+	if handOver && e.Retain == 0 && l.mayFollowRelease() {
+		if next := l.queue.behind(g.Lease.Value()); next != nil {
+			borrowed := &l.nodes.All[0].Borrowed // next may take the last free connection
+			borrowed.Add(1)
+			defer borrowed.Add(-1)
+			next.followRelease(g.Lease.GrantsBooking())
+		}
+	}
+	release := g.Lease.Release(ctx, e, handOver)
+	defer release.Stop()
+	if next := l.queue.behind(g.Lease.Value()); next != nil {
+		signal(next.prompt)
+	}
+	if failure := release.Result(ctx); failure != nil {
+		return failure
+	}
+	if e.Pass != nil {
+		l.offersSeparately.Store(!g.Ticket.PassedBy(&release))
+		g.Ticket.OfferAfter(&release, time.Since(start))
+	}
+	return nil
 }
 
 // HasWaiters reports whether goroutines of the Locker wait for a lock with the given name.
@@ -66,48 +179,3 @@ func (l *Line) HasWaiters(name string) bool { return l.queue.has(name) }
 
 // Close ends the subscriptions that no other Locker uses. After that, this Line begins no new subscription.
 func (l *Line) Close() { l.subscriptions.close() }
-
-// Settings tells how one call waits.
-type Settings struct {
-	Name    string
-	Span    Span
-	Tries   int
-	MaxWait time.Duration // after this time, the call makes one last try
-
-	// CustomDelays means that the user has set the delays between tries. If it is true, the first client in a wait
-	// queue sends a request after each delay instead of relying on notifications from the nodes.
-	CustomDelays bool
-
-	// KeepsValue means that a new attempt may receive the same value again. The call then never gives up its seat,
-	// because a request to leave the wait queues could arrive late, and release the lock of the new attempt.
-	KeepsValue bool
-
-	Permits int // 0 for a plain lock
-	Seats   int // how many goroutines of the Locker may ask for permits at a time
-
-	// Readers is 0 unless the call is that of a reader. When a reader has acquired the lock, this number of waiting readers
-	// may ask at a time.
-	Readers int
-
-	YieldsToPollers bool // from time to time, the call lets polling clients acquire the lock first
-
-}
-
-// keepsDelays reports whether a call that the nodes cannot notify polls only after the user's delays.
-func (s *Settings) keepsDelays() bool { return s.YieldsToPollers && s.CustomDelays }
-
-// queueName returns the name of the call's queue in the process. Readers and each number of permits have their own.
-func (s *Settings) queueName() string {
-	if s.Permits == 0 {
-		return s.Name + s.mode()
-	}
-	return pool.PermitKey(s.Name, s.Permits) + "\x00"
-}
-
-// mode returns a suffix that keeps the queues of readers apart from those of writers.
-func (s *Settings) mode() string {
-	if s.Readers > 0 {
-		return "\x00readers"
-	}
-	return ""
-}

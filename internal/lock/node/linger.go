@@ -6,7 +6,6 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/scope"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // A failed call waits for its cleanup for three of the server's round trips, within these bounds.
@@ -53,27 +52,3 @@ func (n *Node) linger(ctx context.Context, req *Errand) (context.Context, scope.
 		return n.Linger(why, timeout)
 	})
 }
-
-// start passes the first copy of req to the [traits.Starter]. Only a request that has no prompt answer then needs an
-// [exchange].
-func (n *Node) start(ctx context.Context, req *Errand) (pool.Answer, func(context.Context) (pool.Answer, error)) {
-	wait := req.interval()
-	switch {
-	case req.Linger == request.AfterWork: // it would keep waiting anyway, and watching a context costs time
-		ctx, wait = context.WithoutCancel(ctx), min(wait, unwatched)
-	case req.Op == pool.Release, req.Awaited(): // some clients would drop the command at the deadline
-		ctx = withDeadline{ctx, req.deadline}
-	}
-	return n.traits.Starter.Start(ctx, req.FirstCopy(req.Patience), wait)
-}
-
-// unwatched is how long a release after the work waits before it looks at its context.
-const unwatched = 50 * time.Millisecond
-
-// A withDeadline replaces the deadline of a context. The zero time means no deadline.
-type withDeadline struct {
-	context.Context
-	deadline time.Time
-}
-
-func (c withDeadline) Deadline() (time.Time, bool) { return c.deadline, !c.deadline.IsZero() }

@@ -7,8 +7,8 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
+	"time"
 
-	"github.com/redlatch/redlatch/internal/health"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/tasks"
 	"github.com/redlatch/redlatch/pool"
@@ -44,44 +44,10 @@ type Node struct {
 	background *tasks.Group
 }
 
-// A QueueState tells whether a node supports wait queues. A Redis server may forbid the scripts that implement them, so
-// the state is unknown until the node has answered a waiting client.
-type QueueState int32
-
-const (
-	QueueUnknown QueueState = iota
-	QueueKept
-	QueueMissing
-)
-
 // New returns a Node for the client c. Background work runs in the given group.
 func New(c Client, s *Server, background *tasks.Group) *Node {
 	return &Node{Server: s, Client: c, background: background}
 }
-
-// Permanent reports whether err means that the node will refuse all further requests like req until the user solves the
-// problem. If the node has served this client before, most problems count as temporary, because an administrator may be
-// changing permissions or passwords. These problems are always permanent:
-//
-//   - The client was closed.
-//   - The client does not support clusters, but the server belongs to a cluster.
-//   - The server forbids scripts, and has never run a script for this client.
-//   - The node cannot provide a fencing token, the restart guard or readers, and has never done so for this client.
-//   - The name of the lock is in another slot than the key that such a feature requires.
-func (n *Node) Permanent(req *pool.Request, err error) bool {
-	if errors.Is(err, pool.ErrUnsupported) || errors.Is(err, health.ErrNoVote) {
-		return (req.Guard > 0 && !n.guarded.Load()) || (req.Fenced && !n.fenced.Load()) || (req.AsReader && !n.servedReader.Load()) ||
-			health.RefusedWith(err, "crossslot ")
-	}
-	if _, permanent := pool.Remedy(err); !permanent {
-		return false
-	}
-	return !n.served.Load() || errors.Is(err, pool.ErrClientClosed) || health.RefusedWith(err, "moved ") ||
-		!n.scripted.Load() && health.RefusedWith(err, "eval")
-}
-
-// Queue reports whether the node supports wait queues, as far as this is known.
-func (n *Node) Queue() QueueState { return QueueState(n.queue.Load()) }
 
 // Ask sends q and returns the answer, like [pool.Pool.Ask].
 func (n *Node) Ask(ctx context.Context, q *request.Request, caller Caller) (pool.Answer, error) {
@@ -93,32 +59,76 @@ func (n *Node) Ask(ctx context.Context, q *request.Request, caller Caller) (pool
 	return a, err
 }
 
+// Run sends req, and waits for the answer as long as req allows. Like [pool.Pool.Ask], it can block for longer if the
+// pool is not bounded, so that later commands do not overtake a request that has failed. Run modifies req.
+func (n *Node) Run(ctx context.Context, req *Errand) (a pool.Answer, err error) {
+	start, timeout := time.Now(), req.Limits.Timeout
+	sent, underWay, err := n.waitToSend(ctx, req, start)
+	if err == nil {
+		if n.countsRivals(req, underWay) {
+			defer n.recordRivals(n.traffic())
+		}
+		a, err = n.deliver(n.watch(ctx, req), req, sent, underWay)
+		n.recordExtension(req, err)
+		if n.end(err, timeout) {
+			n.probe(ctx, req, spare) // if the request was shorter than a handshake, only a probe can connect
+		}
+	}
+	if err == nil {
+		return a, nil
+	}
+	if end, ok := ctx.Deadline(); ok && !time.Now().Before(end) {
+		<-ctx.Done() // the pool has its own timer for this deadline
+	}
+	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+		return a, n.Silent(start, timeout, err)
+	}
+	if ctx.Err() != nil && req.Linger != 0 && request.Unanswered(err) { // a timeout has passed while the request lingered
+		return a, n.Silent(start, timeout, because(err, ctx.Err()))
+	}
+	return a, n.withObstacle(err)
+}
+
+// deliver implements Run for a request that begins at the given time, as one of so many requests under way.
+func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underWay int) (a pool.Answer, err error) {
+	if req.Awaited() {
+		ctx = n.prepareAwaited(ctx, req)
+	}
+	if req.Hard {
+		return n.deliverOnce(ctx, req, start)
+	}
+	hurried := n.hurries(req, underWay)
+	var finish func(context.Context) (pool.Answer, error)
+	if n.traits.Starter != nil && req.Via == nil && !hurried {
+		a, finish = n.start(ctx, req)
+		if finish == nil {
+			n.measure(start, nil)
+			return a, nil
+		}
+	}
+	ctx, lingerer := n.linger(ctx, req)
+	defer lingerer.Stop()
+	e := &exchange{Errand: *req, node: n, start: start, hurried: hurried, started: finish}
+	return e.run(ctx)
+}
+
+// start passes the first copy of req to the [traits.Starter]. Only a request that has no prompt answer then needs an
+// [exchange].
+func (n *Node) start(ctx context.Context, req *Errand) (pool.Answer, func(context.Context) (pool.Answer, error)) {
+	wait := req.interval()
+	switch {
+	case req.Linger == request.AfterWork: // it would keep waiting anyway, and watching a context costs time
+		ctx, wait = context.WithoutCancel(ctx), min(wait, unwatched)
+	case req.Op == pool.Release, req.Awaited(): // some clients would drop the command at the deadline
+		ctx = withDeadline{ctx, req.deadline}
+	}
+	return n.traits.Starter.Start(ctx, req.FirstCopy(req.Patience), wait)
+}
+
+// unwatched is how long a release after the work waits before it looks at its context.
+const unwatched = 50 * time.Millisecond
+
 // MayAcquire reports whether the client can still send an acquire with the given value, although its caller has given up.
 func (n *Node) MayAcquire(value string) bool {
 	return n.traits.Late != nil && n.traits.Late.MayAcquire(value)
-}
-
-// recordFeatures records which features the node supports, according to its answer to req.
-func (n *Node) recordFeatures(req *Errand, a *pool.Answer, err error) {
-	if err == nil && !n.scripted.Load() {
-		n.served.Store(true)
-		n.scripted.Store(req.Op != pool.Acquire || req.Explain || req.Wait || req.NeedsFenceOrGuard())
-	}
-	n.recordTest(&req.Request.Request, *a)
-	if !n.guarded.Load() && (a.Guarded || errors.Is(err, pool.ErrQuarantined)) {
-		n.guarded.Store(true)
-	}
-	if a.Fence > 0 && !n.fenced.Load() {
-		n.fenced.Store(true)
-	}
-	if req.AsReader && err == nil {
-		n.servedReader.Store(true)
-	}
-	switch {
-	case !req.Wait || err != nil:
-	case a.Place != 0:
-		n.queue.Store(int32(QueueKept))
-	default: // if wait queues have worked on this node before, assume that they will work again
-		n.queue.CompareAndSwap(int32(QueueUnknown), int32(QueueMissing))
-	}
 }

@@ -53,6 +53,13 @@ func (ns *Nodes) GiveBack(ctx context.Context, c *Claim, q request.Request, gran
 	return true
 }
 
+// askSome sends q only to the given nodes. For each of the other nodes, it records errNothingToRelease. No quorum
+// depends on the answers, so no node receives a second copy of q.
+func (ns *Nodes) askSome(ctx context.Context, c *Claim, q request.Request, some quorum.Set) (Tally, *Round) {
+	r := ns.newRound(ctx, c, q)
+	return r.send(ctx, some), r
+}
+
 // Linger returns how long a call keeps waiting for the nodes after its context has ended: see [node.Node.Linger].
 func (ns *Nodes) Linger(why request.Linger, timeout time.Duration) time.Duration {
 	var longest time.Duration

@@ -74,47 +74,13 @@ func (c *Claim) open() {
 	}
 }
 
-// ask sends q to node i, and keeps the ledger.
-func (c *Claim) ask(ctx context.Context, n *node.Node, i int, q *request.Request, caller node.Caller) (pool.Answer, error) {
-	switch {
-	case q.CleansUp():
-		return c.release(ctx, n, i, q, caller)
-	case q.LeavesTraces():
-		return c.acquire(ctx, n, i, q, caller)
-	}
-	return send(ctx, n, q, caller)
-}
-
-// acquire sends q to node i, and records the key or the queue entry that q may leave there.
-func (c *Claim) acquire(ctx context.Context, n *node.Node, i int, q *request.Request, caller node.Caller) (pool.Answer, error) {
-	before := c.update(i, func(l ledger.Ledger) ledger.Ledger { return l.Asking(q) })
-	a, err := n.Ask(ctx, q, caller)
-	c.update(i, func(ledger.Ledger) ledger.Ledger { return before.After(q, a, err) })
-	return a, err
-}
-
-// release sends the release q to node i, and leaves the rest of the debt to the node's pending releases.
-func (c *Claim) release(ctx context.Context, n *node.Node, i int, q *request.Request, caller node.Caller) (pool.Answer, error) {
-	l := c.ledger(i)
-	own := *q
-	own.SetEntry(l.MayHaveEntry())
-	early := l.Looms() && n.MayAcquire(q.Value) // read first, because the acquire can overtake the release
-	a, err := n.Ask(ctx, &own, caller)
-	if err == nil && a.Resent && c.Owner.Valid() {
-		if a.State == pool.Other {
-			c.update(i, ledger.Ledger.Doubting)
-		}
-		a.State = pool.Yes // the first copy has deleted the key, and only its reply was lost
-	}
-	rest := l.OwedAfter(&own, ledger.Receipt{Answer: a, Err: err, Early: early})
-	if err == nil {
-		c.update(i, func(l ledger.Ledger) ledger.Ledger { return l.Released(a, rest) })
-	}
-	if q.Recurrence == request.Undoing {
-		c.update(i, func(l ledger.Ledger) ledger.Ledger { return l.AfterUndoing(q, rest) })
-	}
-	pay(ctx, n, &own, rest)
-	return a, err
+// Booked records that the only node has granted the booking of the acquire q, and returns that grant as an answer to q.
+func (ns *Nodes) Booked(c *Claim, q *request.Request) Tally {
+	a := pool.Answer{State: pool.Yes, Place: pool.Joined, Owner: c.Value}
+	c.update(0, func(l ledger.Ledger) ledger.Ledger { return l.After(q, a, nil) })
+	t := ns.newTally(&q.Request)
+	t.count(0, a, nil)
+	return t
 }
 
 // postpone makes the release q a pending release of node i, if that node is owed one.

@@ -9,18 +9,6 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// send sends q to one node.
-//
-// An extension with the restart guard or a new fencing token takes over a lock whose history is unknown. The key might
-// be outdated, on a replica that has missed the release and the next acquire. So the node first confirms that it has the
-// key, and then grants the lock like a reserved one. A node that the guard refuses does not prolong the key.
-func send(ctx context.Context, n *node.Node, q *request.Request, caller node.Caller) (pool.Answer, error) {
-	if !q.Adopts() {
-		return n.Ask(ctx, q, caller)
-	}
-	return takeOver(ctx, n, q, caller)
-}
-
 // takeOver implements send for the first extension of a lock that another process has acquired.
 func takeOver(ctx context.Context, n *node.Node, q *request.Request, caller node.Caller) (pool.Answer, error) {
 	start := time.Now()

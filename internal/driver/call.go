@@ -14,31 +14,6 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A Sender implements the methods Do and Start of a [pool.Starter] for any client library. No library returns promptly
-// in all situations, so each command has its own goroutine. If the caller gives up, the command stays with the library.
-type Sender struct {
-	*State
-
-	// Send passes a command to the client library, after [Outgoing.Begin] has succeeded. It blocks for as long as the
-	// library does, and has the results of [pool.Commander.Do]. The Sender converts timeouts and context errors.
-	Send func(*Call) (reply any, resent bool, err error)
-
-	// Pooled means that each command waits for a connection of its own, so that a cancellation affects no other command.
-	Pooled bool
-
-	// CancelCloses means that the library closes the connection of a cancelled command, so that the reply is lost.
-	CancelCloses bool
-
-	// Overdue is called once for a command that has no prompt reply, unless it is nil. It must not block.
-	Overdue func(context.Context)
-
-	// Whole is the Sender of the cluster client or the Ring that owns this Sender's client, or nil. The owner closes the
-	// client of a server that has left, which does not count as a closed client.
-	Whole *Sender
-
-	trusting bool // errors that blame a closed client are not checked
-}
-
 // A Call is a command that a [Sender] has started.
 type Call struct {
 	Outgoing
@@ -67,48 +42,6 @@ const (
 	// returnsWithin is how long a client needs to return a cancelled command that has no connection.
 	returnsWithin = 2 * time.Millisecond
 )
-
-// Do implements [pool.Commander].
-func (s *Sender) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
-	if err := ctx.Err(); err != nil {
-		return nil, false, pool.NotSent(err)
-	}
-	return s.start(ctx, timeout, args).finish(ctx)
-}
-
-// Start implements [pool.Starter].
-func (s *Sender) Start(ctx context.Context, timeout, wait time.Duration, args []any) (any, pool.Finish) {
-	if ctx.Err() != nil {
-		return nil, postpone(s.Do, timeout, args)
-	}
-	c := s.start(ctx, timeout, args)
-	if c.goroutine.WaitFor(ctx, min(wait, c.promptFor())) && c.err == nil && !c.resent {
-		return c.reply, nil
-	}
-	return nil, c.finish
-}
-
-// ReadTimeout implements [Batcher] for a driver that does not know the timeout of its client.
-func (s *Sender) ReadTimeout() time.Duration { return assumedReadTimeout }
-
-func (s *Sender) start(ctx context.Context, timeout time.Duration, args []any) *Call {
-	c := &Call{Outgoing: Outgoing{Args: args}, Began: time.Now(), Timeout: cmp.Or(timeout, aside.Forever), sender: s}
-	var deadline time.Time
-	if timeout != 0 {
-		deadline = c.Began.Add(timeout)
-	}
-	c.Context.init(ctx, deadline)
-	c.goroutine.Start(c.Began, (*task)(c))
-	return c
-}
-
-// postpone returns the Finish function for a command that Start has not sent. The first argument is a method Do.
-func postpone(do func(context.Context, time.Duration, ...any) (any, bool, error), timeout time.Duration, args []any) pool.Finish {
-	start := time.Now()
-	return func(ctx context.Context) (any, bool, error) {
-		return do(ctx, max(timeout-time.Since(start), 1), args...)
-	}
-}
 
 // Left returns how much of the timeout is left.
 func (c *Call) Left() time.Duration { return c.Timeout - time.Since(c.Began) }
@@ -229,23 +162,3 @@ func (c *Call) result(ctx context.Context) (reply any, resent bool, err error) {
 	}
 	return nil, c.resent, err
 }
-
-// A task is the work of the goroutine of a Call.
-type task Call
-
-// Run implements [aside.Task].
-func (t *task) Run() {
-	t.reply, t.resent, t.err = t.sender.Send((*Call)(t))
-	if t.phase.Swap(returned) == connected {
-		t.sender.Usage.add(-1)
-	}
-	if t.err != nil { // the check allocates
-		t.err = t.sender.checkClosed((*Call)(t), t.err)
-	} else if t.sender.closed.Load() { // a wrapper has replaced its closed client
-		t.sender.closed.Store(false)
-	}
-	t.Context.end(context.Canceled)
-}
-
-// Late implements [aside.Task].
-func (t *task) Late() { t.forget() }

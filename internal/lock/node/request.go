@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/request"
@@ -71,36 +70,6 @@ func (n *Node) poolFor(req *Errand) pool.Pool {
 	return n.Pool
 }
 
-// Run sends req, and waits for the answer as long as req allows. Like [pool.Pool.Ask], it can block for longer if the
-// pool is not bounded, so that later commands do not overtake a request that has failed. Run modifies req.
-func (n *Node) Run(ctx context.Context, req *Errand) (a pool.Answer, err error) {
-	start, timeout := time.Now(), req.Limits.Timeout
-	sent, underWay, err := n.waitToSend(ctx, req, start)
-	if err == nil {
-		if n.countsRivals(req, underWay) {
-			defer n.recordRivals(n.traffic())
-		}
-		a, err = n.deliver(n.watch(ctx, req), req, sent, underWay)
-		n.recordExtension(req, err)
-		if n.end(err, timeout) {
-			n.probe(ctx, req, spare) // if the request was shorter than a handshake, only a probe can connect
-		}
-	}
-	if err == nil {
-		return a, nil
-	}
-	if end, ok := ctx.Deadline(); ok && !time.Now().Before(end) {
-		<-ctx.Done() // the pool has its own timer for this deadline
-	}
-	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
-		return a, n.Silent(start, timeout, err)
-	}
-	if ctx.Err() != nil && req.Linger != 0 && request.Unanswered(err) { // a timeout has passed while the request lingered
-		return a, n.Silent(start, timeout, because(err, ctx.Err()))
-	}
-	return a, n.withObstacle(err)
-}
-
 // watch returns the context that records which values the client reads for req.
 func (n *Node) watch(ctx context.Context, req *Errand) context.Context {
 	if req.Linger == request.AfterWork { // the acquire of the same call has shown these values
@@ -139,29 +108,6 @@ func (n *Node) waitToSend(ctx context.Context, req *Errand, start time.Time) (no
 	}
 }
 
-// deliver implements Run for a request that begins at the given time, as one of so many requests under way.
-func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underWay int) (a pool.Answer, err error) {
-	if req.Awaited() {
-		ctx = n.prepareAwaited(ctx, req)
-	}
-	if req.Hard {
-		return n.deliverOnce(ctx, req, start)
-	}
-	hurried := n.hurries(req, underWay)
-	var finish func(context.Context) (pool.Answer, error)
-	if n.traits.Starter != nil && req.Via == nil && !hurried {
-		a, finish = n.start(ctx, req)
-		if finish == nil {
-			n.measure(start, nil)
-			return a, nil
-		}
-	}
-	ctx, lingerer := n.linger(ctx, req)
-	defer lingerer.Stop()
-	e := &exchange{Errand: *req, node: n, start: start, hurried: hurried, started: finish}
-	return e.run(ctx)
-}
-
 // deliverOnce implements deliver for a request with a hard limit, which has no second copy.
 func (n *Node) deliverOnce(ctx context.Context, req *Errand, start time.Time) (pool.Answer, error) {
 	ctx, lingerer := n.linger(ctx, req)
@@ -192,3 +138,11 @@ func (n *Node) measure(sent time.Time, err error) {
 		n.slowest.Store(max(took, n.slowest.Load()/16*15))
 	}
 }
+
+// A withDeadline replaces the deadline of a context. The zero time means no deadline.
+type withDeadline struct {
+	context.Context
+	deadline time.Time
+}
+
+func (c withDeadline) Deadline() (time.Time, bool) { return c.deadline, !c.deadline.IsZero() }

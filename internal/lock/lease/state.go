@@ -1,0 +1,151 @@
+package lease
+
+import (
+	"context"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/lock/round"
+	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A state is a stage in the life of a Lease. It only rises.
+type state uint8
+
+const (
+	trying   state = iota // no quorum has granted the lock
+	held                  // the lock is acquired, although its validity may have ended
+	dropped               // the lock is known to be lost
+	released              // a release has begun
+)
+
+var _ round.Owner = (*Lease)(nil)
+
+// Settings returns the settings of the lock.
+func (l *Lease) Settings() *Settings { return l.lock.Settings }
+
+// Value returns the value of the lock's key.
+func (l *Lease) Value() string { return l.claim.Value }
+
+// Permit returns the number of the permit, which is 0 for a plain lock.
+func (l *Lease) Permit() int { return l.permit }
+
+// Fence returns the fencing token, or 0.
+func (l *Lease) Fence() uint64 { return l.fence }
+
+// Acquired returns when a quorum had granted the lock.
+func (l *Lease) Acquired() time.Time { return l.acquired }
+
+// Inherited reports whether another client has chosen the value.
+func (l *Lease) Inherited() bool { return l.inherited }
+
+// HasSuccessor reports whether the nodes have named a waiting client when they granted the lock. The grant of a booking
+// names none, but counts too: on such a busy lock, the previous holder has often not joined the queue again yet.
+func (l *Lease) HasSuccessor() bool { return l.inDemand }
+
+// Until returns the end of the validity, which is zero if it is unknown.
+func (l *Lease) Until() machine.Deadline {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.until
+}
+
+// Since returns the start of the validity.
+func (l *Lease) Since() time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.since
+}
+
+// Ended reports whether [Lease.End] was called.
+func (l *Lease) Ended() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.state == released
+}
+
+// Over reports whether the lock was dropped, or a release has begun.
+func (l *Lease) Over() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.state > held
+}
+
+// Holds implements [round.Owner].
+func (l *Lease) Holds() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.state == held && !l.expired(l.now())
+}
+
+// ForfeitIfExpired implements [round.Owner].
+func (l *Lease) ForfeitIfExpired() (holds bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.forfeited = l.forfeited || l.expired(l.now())
+	return l.state == held && !l.forfeited
+}
+
+// Valid implements [round.Owner].
+func (l *Lease) Valid() bool { return !l.Until().Passed(l.now()) }
+
+// Observe implements [round.Owner].
+func (l *Lease) Observe(ctx context.Context, i int, op pool.Op, err error) {
+	l.lock.Observer.Answered(ctx, i, op, err)
+}
+
+// Drop records that the lock is lost, so that it is not extended any more.
+func (l *Lease) Drop() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.state = max(l.state, dropped)
+	l.topUp.Stop()
+}
+
+// End records that a release begins, so that a concurrent extension does not set the key again. It reports whether an
+// earlier release has begun.
+func (l *Lease) End() (repeated bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	repeated = l.state == released
+	l.state = released
+	l.topUp.Stop()
+	return repeated
+}
+
+// Forfeit gives up a held lock whose validity has ended, and reports whether l was such a lock.
+func (l *Lease) Forfeit() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.state != held || !l.expired(l.now()) {
+		return false
+	}
+	l.forfeited = true
+	return true
+}
+
+// Successor returns the lease for the new value that a release from the given time has handed the lock to.
+func (l *Lease) Successor(value string, start time.Time) *Lease {
+	next := l.lock.lease(value, l.claim.Lanes)
+	next.fence = l.fence
+	next.hold(start, l.acquired, l.lock.validUntil(start))
+	next.startTopUp(l.handOver, start)
+	return next
+}
+
+// expired reports whether the validity is known to have ended. The caller holds mu.
+func (l *Lease) expired(now time.Time) bool { return !l.until.IsZero() && l.until.Passed(now) }
+
+// recurs reports whether a later lock might have the value of l. An inherited value may have been generated.
+func (l *Lease) recurs() bool {
+	if l.inherited && !l.lock.GeneratesValues() {
+		return !owner.IsSigned(l.Value())
+	}
+	return l.lock.valuesRecur()
+}
+
+// key returns the name of the lock's key.
+func (l *Lease) key() string { return pool.PermitKey(l.lock.Key, l.permit) }
+
+func (l *Lease) now() time.Time { return l.lock.Machine.Now() }

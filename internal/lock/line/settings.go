@@ -1,0 +1,52 @@
+package line
+
+import (
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+)
+
+// Settings tells how one call waits.
+type Settings struct {
+	Name    string
+	Span    Span
+	Tries   int
+	MaxWait time.Duration // after this time, the call makes one last try
+
+	// CustomDelays means that the user has set the delays between tries. If it is true, the first client in a wait
+	// queue sends a request after each delay instead of relying on notifications from the nodes.
+	CustomDelays bool
+
+	// KeepsValue means that a new attempt may receive the same value again. The call then never gives up its seat,
+	// because a request to leave the wait queues could arrive late, and release the lock of the new attempt.
+	KeepsValue bool
+
+	Permits int // 0 for a plain lock
+	Seats   int // how many goroutines of the Locker may ask for permits at a time
+
+	// Readers is 0 unless the call is that of a reader. When a reader has acquired the lock, this number of waiting readers
+	// may ask at a time.
+	Readers int
+
+	YieldsToPollers bool // from time to time, the call lets polling clients acquire the lock first
+
+}
+
+// keepsDelays reports whether a call that the nodes cannot notify polls only after the user's delays.
+func (s *Settings) keepsDelays() bool { return s.YieldsToPollers && s.CustomDelays }
+
+// queueName returns the name of the call's queue in the process. Readers and each number of permits have their own.
+func (s *Settings) queueName() string {
+	if s.Permits == 0 {
+		return s.Name + s.mode()
+	}
+	return pool.PermitKey(s.Name, s.Permits) + "\x00"
+}
+
+// mode returns a suffix that keeps the queues of readers apart from those of writers.
+func (s *Settings) mode() string {
+	if s.Readers > 0 {
+		return "\x00readers"
+	}
+	return ""
+}

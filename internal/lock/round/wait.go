@@ -1,0 +1,108 @@
+package round
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+)
+
+// Once a round is decided, a call waits for the remaining nodes for at least minRemainingWait. Healthy nodes answer much
+// faster.
+const minRemainingWait = 20 * time.Millisecond
+
+// WaitForRemaining waits for the nodes that had not answered when the round was decided. It stops waiting at the given
+// time, or when ctx ends. Callers use the additional answers to list every node in an error, or to check that a release
+// has succeeded.
+func (r *Round) WaitForRemaining(ctx context.Context, t *Tally, until time.Time) {
+	r.timer.Reset(time.Until(until))
+	defer r.timer.Stop()
+	for !t.complete() && (len(r.answers) > 0 || time.Now().Before(until)) {
+		a, why := r.next(ctx)
+		switch {
+		case why != answered:
+			return
+		case a.round == r: // otherwise it is an answer to RaiseFence
+			t.count(a.node, a.Answer, a.err)
+		}
+	}
+}
+
+// WaitForPeers waits for the remaining nodes, but for at most twice as long as the round has taken. It does not wait
+// for nodes that are known to be slow, or with FailFast.
+func (r *Round) WaitForPeers(ctx context.Context, t *Tally) {
+	if r.q.FailFast {
+		return
+	}
+	now := time.Now()
+	slow, unresponsive := r.nodes.slow(now, r.q.Limits.Timeout)
+	for _, i := range (slow | unresponsive).Nodes() {
+		if !t.Counted(i) {
+			t.count(i, pool.Answer{}, errSlow)
+		}
+	}
+	wait := 2 * now.Sub(r.start)
+	if !r.q.Hard {
+		wait = min(wait, r.q.Limits.Timeout, r.q.Patience-now.Sub(r.start))
+	}
+	r.WaitForRemaining(ctx, t, now.Add(wait))
+}
+
+// RemainingDeadline returns the time at which a call should stop waiting for the remaining nodes once a round is
+// decided. The deadline depends on how long the decision took, so that the call does not wait for much slower nodes.
+func RemainingDeadline(timeout, elapsed time.Duration) time.Time {
+	return time.Now().Add(min(timeout, max(minRemainingWait, 2*elapsed)))
+}
+
+// A reason tells why the wait for an answer has ended.
+type reason int
+
+const (
+	answered reason = iota
+	timedOut
+	ended
+)
+
+// next waits until an answer arrives, the timer fires, or ctx ends. If an answer has already arrived, next returns this
+// answer at once.
+func (r *Round) next(ctx context.Context) (answer, reason) {
+	select {
+	case a := <-r.answers:
+		return a, answered
+	default:
+	}
+	select {
+	case a := <-r.answers:
+		return a, answered
+	case <-r.timer.C:
+		return answer{}, timedOut
+	case <-ctx.Done():
+		return answer{}, ended
+	}
+}
+
+// giveUp records an error for each node that has not answered in time.
+func (r *Round) giveUp(ctx context.Context, t *Tally) {
+	for i := range r.nodes.All {
+		if !t.Counted(i) {
+			err := pool.NoAnswer(r.limit())
+			t.count(i, pool.Answer{}, err)
+			r.observe(ctx, i, err)
+		}
+	}
+}
+
+// countSilent records an error for each node that has been silent for a node timeout when ctx ends.
+func (r *Round) countSilent(ctx context.Context, t *Tally) {
+	for i, n := range r.nodes.All {
+		if t.Counted(i) {
+			continue
+		}
+		if err := n.Silent(r.start, r.q.Limits.Timeout, ctx.Err()); errors.Is(err, pool.ErrNoAnswer) {
+			t.Silent = t.Silent.With(i)
+			t.count(i, pool.Answer{}, err)
+			r.observe(ctx, i, err)
+		}
+	}
+}
