@@ -193,8 +193,8 @@ func (m *Mutex) registerConfiguration(caller context.Context, start time.Time) {
 	if l.isClosed() || !l.registry.Due(start, len(m.hooks) > 0) {
 		return
 	}
-	// A registration needs up to four round trips. Close waits for it, so a hung minority must not get the full patience.
-	timeout := m.terms.Limits(min(5*m.terms.Machine.Now().Sub(start), node.MaxPatience)).Patience
+	// A registration needs up to four round trips. Close waits for it, so a hung minority must not get the full quorum timeout.
+	timeout := m.terms.Limits(min(5*m.terms.Machine.Now().Sub(start), node.UsualQuorumTimeout)).QuorumTimeout
 	l.background.Go(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(caller), timeout)
 		defer cancel()
@@ -215,7 +215,7 @@ func (l *servers) wordConfiguration(s message.Style) string {
 // lock that the client may use, or "".
 func (m *Mutex) watchGuard(ctx context.Context, name string) {
 	if m.terms.Guard > 0 {
-		timeout := m.terms.Limits(node.MaxPatience).Patience
+		timeout := m.terms.Limits(node.UsualQuorumTimeout).QuorumTimeout
 		m.locker.guards.Note(guard.Use{Scope: m.locker.nodes.Scopes.Of(ctx), Name: name, Guard: m.terms.Guard, Timeout: timeout})
 	}
 }
@@ -280,7 +280,7 @@ func (l *Locker) Check(ctx context.Context, names ...string) check.Report {
 	return check.Run(l.nodes.Scopes.Watch(ctx), check.Setup{
 		Locks: m.keysToCheck(names),
 		Pools: pools, Rule: l.nodes.Rule, Names: l.registry.Names(),
-		Expiry: m.terms.Expiry, NodeTimeout: m.terms.Timeout(), Patience: m.terms.Limits(node.MaxPatience).Patience,
+		Expiry: m.terms.Expiry, NodeTimeout: m.terms.Timeout(), Patience: m.terms.Limits(node.UsualQuorumTimeout).QuorumTimeout,
 		Guard: m.terms.Guard, StartDelay: m.startDelay, MinHold: m.terms.MinHold, Fence: m.terms.Fenced,
 		Go: l.background.Go, Guarded: func() { m.watchGuard(ctx, "") },
 	})

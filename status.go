@@ -138,7 +138,7 @@ func (m *Mutex) readOnce(ctx context.Context) (survey.Lock, error) {
 	}
 	nodes, reader := &m.locker.nodes, m.reader()
 	replies := survey.Survey[pool.Entry]{
-		Nodes: len(nodes.All), Rule: nodes.Rule, Patience: reader.Limits.Patience, Responds: m.responds,
+		Nodes: len(nodes.All), Rule: nodes.Rule, Patience: reader.Limits.QuorumTimeout, Responds: m.responds,
 		Request: func(ctx context.Context, i int) (pool.Entry, error) {
 			return reader.Read(ctx, nodes.All[i], m.engine.Key)
 		},
@@ -155,7 +155,7 @@ func (m *Mutex) readOnce(ctx context.Context) (survey.Lock, error) {
 
 // reader returns a reader with the timeouts of m.
 func (m *Mutex) reader() survey.Reader {
-	return survey.Reader{Limits: m.terms.Limits(node.MaxPatience), Background: m.locker.background}
+	return survey.Reader{Limits: m.terms.Limits(node.UsualQuorumTimeout), Background: m.locker.background}
 }
 
 // responds returns false if node i has been silent for longer than a request may take.

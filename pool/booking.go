@@ -45,7 +45,7 @@ func (c *call) bookingWords(h helpers) string {
 	return fmt.Sprintf(" book %d %d %d", c.Booking, c.BookedFor.Milliseconds(), c.bookingDeadline())
 }
 
-// A copy of an acquire can arrive long after its call has ended, for example when a network heals. If it booked, a client
+// An attempt of an acquire can arrive long after its call has ended, for example when a network heals. If it booked, a client
 // that has left would receive the lock for the whole expiry. A request therefore books only if, on the server's clock, it
 // arrives about as promptly as the previous one. The first request assumes that the clocks agree. A wrong clock can prevent
 // a booking or admit a late one, but has no effect on the validity.

@@ -13,7 +13,7 @@ import (
 func TestKeepingReply(t *testing.T) {
 	for overtaken, want := range map[bool]time.Duration{false: 0, true: time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			copies := &scope.Copies{Values: t.Context()}
+			copies := &scope.Hedging{Values: t.Context()}
 			parent, cancel := context.WithCancel(copies)
 			ctx, stop := KeepingReply(parent)
 			defer stop()

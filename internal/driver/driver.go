@@ -9,7 +9,7 @@
 //   - They make go-redis reload the slots if a master is silent (recovery.go).
 //   - They test whether a client is really closed (closed.go).
 //   - They dial, so that errors can name their cause (package internal/goredis).
-//   - They send probes and copies past shared pipelines (package internal/goredis).
+//   - They send probes and hedged requests past shared pipelines (package internal/goredis).
 //
 // Drivers read private fields only to find the client behind a wrapper or a copy (unwrap.go), to count the idle connections of
 // a copy, or to notice a closed client.

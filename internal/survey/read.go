@@ -35,7 +35,7 @@ func (r Reader) ask(ctx context.Context, n *node.Node, name string) (pool.Answer
 		Request: pool.Request{Op: pool.Check, Name: name, Value: "read"},
 		Limits:  r.Limits,
 	}
-	return n.Run(context.WithoutCancel(ctx), &node.Errand{Request: q, Caller: caller{ctx}, Via: reading{p}})
+	return n.AskVia(context.WithoutCancel(ctx), reading{p}, q, caller{ctx})
 }
 
 // Scan returns the entries of all locks whose names begin with prefix, by name.
@@ -46,7 +46,7 @@ func (r Reader) Scan(ctx context.Context, n *node.Node, prefix string) (map[stri
 	go func() {
 		a, err := r.ask(ctx, n, prefix+"redlatch-sample") // finds a working connection
 		if err == nil || request.Refused(err) {
-			req := pool.Request{Op: pool.Check, Name: prefix, Value: "scan", Timeout: r.Limits.Patience, Detour: a.Resent}
+			req := pool.Request{Op: pool.Check, Name: prefix, Value: "scan", Timeout: r.Limits.QuorumTimeout, Detour: a.Resent}
 			err = n.Pool.(pool.Reader).Scan(ctx, req, func(page []pool.Entry) {
 				select {
 				case pages <- page:
@@ -56,7 +56,7 @@ func (r Reader) Scan(ctx context.Context, n *node.Node, prefix string) (map[stri
 		}
 		done <- err
 	}()
-	limit := 4 * r.Limits.Patience // for a pool that ignores timeouts; the first page takes four steps
+	limit := 4 * r.Limits.QuorumTimeout // for a pool that ignores timeouts; the first page takes four steps
 	for entries := make(map[string]pool.Entry); ; {
 		select {
 		case page := <-pages:

@@ -20,7 +20,7 @@ func (l *link) Traits() traits.Traits {
 
 // Start imitates [pool.Redis.Start].
 func (l *link) Start(ctx context.Context, req pool.Request, wait time.Duration) (pool.Answer, func(context.Context) (pool.Answer, error)) {
-	parent := &scope.Copies{Values: ctx}
+	parent := &scope.Hedging{Values: ctx}
 	own, cancel := context.WithCancel(parent)
 	if end, ok := ctx.Deadline(); ok {
 		cancel()

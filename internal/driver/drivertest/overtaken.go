@@ -18,11 +18,11 @@ const reaction = 100 * time.Millisecond
 
 // withOvertaking returns a context for acquires, and a function that overtakes them once they are on their way.
 func withOvertaking(ctx context.Context) (_ context.Context, overtake func()) {
-	copies := &scope.Copies{Values: ctx}
-	ctx, cancel := context.WithCancel(copies)
+	hedging := &scope.Hedging{Values: ctx}
+	ctx, cancel := context.WithCancel(hedging)
 	return ctx, func() {
 		<-time.After(reaction)
-		copies.Overtake(testTimeout)
+		hedging.Overtake(testTimeout)
 		cancel()
 		<-time.After(reaction)
 	}

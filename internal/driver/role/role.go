@@ -6,9 +6,9 @@ type Role uint8
 
 const (
 	Unknown    Role = iota // the command might do anything, so a driver passes it on unchanged
-	Repeatable             // a second copy of the command does no harm
-	Acquires               // a second copy finds the key of the first copy, and a late copy sets the key again
-	Releases               // a second copy finds no key
+	Repeatable             // a repetition of the command does no harm
+	Acquires               // a repetition finds the key of the first attempt, and a late attempt sets the key again
+	Releases               // a repetition finds no key
 )
 
 // scripts contains the declared roles, by hash and by text. It is read-only once package pool is initialized.

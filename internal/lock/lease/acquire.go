@@ -16,7 +16,7 @@ type Try struct {
 	Explain bool          // the answers contain the value of the holder
 	Decides bool          // see [request.Request.Decides]
 	Resumes bool          // see [request.Request.Resumes]
-	Spent   time.Duration // how much of its patience the call has used up
+	Spent   time.Duration // how much of its quorum timeout the call has used up
 	Left    time.Duration // how long the call keeps trying
 }
 

@@ -19,7 +19,7 @@ func (s *Settings) Limits(useful time.Duration) request.Limits {
 	if s.NodeTimeout > 0 || s.timeoutShare() > 0 {
 		return request.HardLimit(timeout)
 	}
-	return request.Limits{Timeout: timeout, Patience: max(useful.Truncate(time.Millisecond), timeout)}
+	return request.Limits{Timeout: timeout, QuorumTimeout: max(useful.Truncate(time.Millisecond), timeout)}
 }
 
 // TryLimits is like Limits, for the requests that have [Settings.TryTimeout].
@@ -48,10 +48,10 @@ func (l *Lease) withinValidity(d time.Duration) time.Duration {
 // drop-in waits only until the validity ends. But the servers decide even a late extension, and have the usual time for that.
 func (l *Lease) ExtendLimits(by Arbiter) request.Limits {
 	if by == ByClock {
-		return l.WhileValid(node.MaxPatience)
+		return l.WhileValid(node.UsualQuorumTimeout)
 	}
 	useful := l.withinValidity(l.lock.LongestWait())
-	return l.lock.Limits(max(useful, node.MaxPatience))
+	return l.lock.Limits(max(useful, node.UsualQuorumTimeout))
 }
 
 // answerLimits returns the limits of a release or a check.
@@ -59,7 +59,7 @@ func (l *Lease) answerLimits() request.Limits {
 	if l.lock.outwaitsValidity() {
 		return l.lock.Limits(l.lock.LongestWait())
 	}
-	return l.WhileValid(node.MaxPatience)
+	return l.WhileValid(node.UsualQuorumTimeout)
 }
 
 // grantLimits returns how long a call waits for a grant. The drop-in also waits for a grant that comes too late, so that
@@ -75,24 +75,24 @@ func (k *Lock) grantLimits() request.Limits {
 // freshFor returns the time in which a grant leaves a third of the validity. A call would rather try again than return a
 // lock that is about to expire.
 func (k *Lock) freshFor() time.Duration {
-	return k.TryLimits((k.Validity() - k.Grace) / 3 * 2).Patience
+	return k.TryLimits((k.Validity() - k.Grace) / 3 * 2).QuorumTimeout
 }
 
 // prefersRetry reports whether a call declines the grant that q has received after the given time.
 func (k *Lock) prefersRetry(q *request.Request, elapsed time.Duration) bool {
-	return q.Retries && min(elapsed, q.Patience) > k.freshFor()
+	return q.Retries && min(elapsed, q.QuorumTimeout) > k.freshFor()
 }
 
 // limitsOf returns the limits of a try, and whether a further try can follow.
 func (k *Lock) limitsOf(t Try) (limits request.Limits, retries bool) {
 	whole := k.grantLimits()
-	spendable := max(0, whole.Patience-k.reach())
+	spendable := max(0, whole.QuorumTimeout-k.reach())
 	limits = whole.Less(min(t.Spent, spendable))
 	limits.InQueue = k.Expiry / 20 // as in redsync, so that the client and its circuit breaker see no earlier cancellation
 	if limits.Hard {
 		return limits, t.Left > 0 && !t.Decides
 	}
-	beforeRetry := k.TryLimits(limits.Patience).Patience
+	beforeRetry := k.TryLimits(limits.QuorumTimeout).QuorumTimeout
 	if !k.outwaitsValidity() {
 		beforeRetry = min(beforeRetry, k.freshFor())
 	}

@@ -142,16 +142,16 @@ func (s *Settings) TryTimeout() time.Duration {
 	return s.Timeout()
 }
 
-// maxDropInPatience is a little longer than go-redis waits for a reply by default, with all its retries.
-const maxDropInPatience = 30 * time.Second
+// maxDropInQuorumTimeout is a little longer than go-redis waits for a reply by default, with all its retries.
+const maxDropInQuorumTimeout = 30 * time.Second
 
 // LongestWait returns how long a call waits for a node that its quorum needs. Redsync waits for as long as its client does,
 // so the drop-in waits for as long as the key can exist.
 func (s *Settings) LongestWait() time.Duration {
 	if s.outwaitsValidity() {
-		return min(max(s.keyExpiry(), node.MaxPatience), maxDropInPatience)
+		return min(max(s.keyExpiry(), node.UsualQuorumTimeout), maxDropInQuorumTimeout)
 	}
-	return node.MaxPatience
+	return node.UsualQuorumTimeout
 }
 
 // blockedFor is how long go-redis needs by default to give up an acquire and its release on dead connections.

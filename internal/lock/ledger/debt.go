@@ -47,7 +47,7 @@ func (l Ledger) Owed(q *request.Request) Debt {
 		return Debt{times: thrice, several: q.Reused}
 	case l.key == strayed && q.Final:
 		return Debt{}
-	case l.key == strayed: // the release of the other copy goes first
+	case l.key == strayed: // the release of the other attempt goes first
 		return Debt{times: thrice, several: q.Reused, Delay: soon(q)}
 	case l.key == absent && !(l.entry && q.Again):
 		return Debt{}

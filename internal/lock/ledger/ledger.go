@@ -34,14 +34,14 @@ const (
 	absent                    // the node has refused the lock, or was not asked
 	present                   // the key may exist, and no request can set it later
 	looming                   // an unanswered acquire can set the key at any time, even after a release
-	strayed                   // a copy of an acquire has ended after another copy, and may have set the key
-	recreated                 // such a copy has certainly set the key again
+	strayed                   // an attempt of an acquire has ended after another attempt, and may have set the key
+	recreated                 // such an attempt has certainly set the key again
 )
 
 // New returns the ledger of a value that no node has seen.
 func New() Ledger { return Ledger{key: absent} }
 
-// OfStray returns the ledger of a copy of an acquire that another copy has overtaken. The flag tells whether both copies
+// OfStray returns the ledger of an attempt of an acquire that another attempt has overtaken. The flag tells whether both attempts
 // have created the key.
 func OfStray(anew bool) Ledger {
 	if anew {
@@ -91,7 +91,7 @@ func (l Ledger) answered(req *request.Request, a pool.Answer) Ledger {
 	case l.key == looming:
 	case l.granted:
 		l.key = present
-	case a.Resent: // an earlier copy of the request may still set the key
+	case a.Resent: // an earlier attempt of the request may still set the key
 		l.key = looming
 	}
 	return l
@@ -110,8 +110,8 @@ func (l Ledger) Doubting() Ledger {
 	return l
 }
 
-// InDoubt reports whether a resent release has found another holder. Either the first copy has deleted the key, or a
-// restart has both deleted the key and broken the connection of that copy.
+// InDoubt reports whether a resent release has found another holder. Either the first attempt has deleted the key, or a
+// restart has both deleted the key and broken the connection of that attempt.
 func (l Ledger) InDoubt() bool { return l.inDoubt }
 
 // AfterUndoing returns the ledger once the client has returned the release q, which follows a failed try with a recurring

@@ -25,7 +25,7 @@ type call struct {
 	waited bool            // the lock was taken, or other goroutines were already waiting for it
 	silent []lease.Refusal // the nodes that were silent when the context ended a request
 
-	// A call has one Patience for consecutive tries that reach no quorum. If only time limits the tries, a try may also
+	// A call has one quorum timeout for consecutive tries that reach no quorum. If only time limits the tries, a try may also
 	// use the time until lastTry, so that a long wait can still succeed on a slow server.
 	spent   time.Duration // the duration of these tries
 	end     time.Time     // when the maximum wait ends; zero for a call that does not wait

@@ -110,7 +110,7 @@ func (l *Line) tryFirst(ctx context.Context, lock *lease.Lock, limits Limits) Re
 		try.Left = limits.MaxWait
 	}
 	o := first.Acquire(ctx, try)
-	outOfTime := !o.Limits.Hard && o.Elapsed >= max(limits.MaxWait, o.Limits.Patience)
+	outOfTime := !o.Limits.Hard && o.Elapsed >= max(limits.MaxWait, o.Limits.QuorumTimeout)
 	switch {
 	case o.Won:
 		return Result{HeldLock: HeldLock{Lease: first}}

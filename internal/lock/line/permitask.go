@@ -84,8 +84,8 @@ func (k *permits) scan(ctx context.Context, p pool.PermitRequest) {
 // send sends one request to the wait queues, and adds the answers to the view.
 func (k *permits) send(ctx context.Context, p pool.PermitRequest) {
 	entry := lease.Entry{Waited: k.countedWait(), Listens: k.listensAs != ""}
-	useful := node.MaxPatience
-	if k.last.Errs != nil && k.last.Unreachable() { // the call has used up its patience
+	useful := node.UsualQuorumTimeout
+	if k.last.Errs != nil && k.last.Unreachable() { // the call has used up its quorum timeout
 		useful = time.Until(k.tries.until)
 	}
 	k.last = k.ticket.Join(ctx, p, entry, useful)

@@ -57,7 +57,7 @@ func (t *tries) over() bool { return t.isLast() || !time.Now().Before(t.until) }
 // countTry is like [tries.count]. But a try of redsync waits for the end of a stall, so a call of the drop-in does that too
 // while another goroutine sends the requests.
 func (w *waiter) countTry(now time.Time) bool {
-	longest := w.lock.TryLimits(w.lock.LongestWait()).Patience
+	longest := w.lock.TryLimits(w.lock.LongestWait()).QuorumTimeout
 	if w.YieldsToPollers && !w.seating.seated() && w.tries.isDue(now) && w.line.nodes.Stalled(now, stallStep, longest) {
 		w.tries.due = now.Add(stallStep)
 	}

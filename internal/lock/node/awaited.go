@@ -8,24 +8,24 @@ import (
 	"github.com/redlatch/redlatch/internal/scope"
 )
 
-// An awaited request has an [exchange] like any other. When the exchange gives up, it cancels the context of the command,
+// An awaited request becomes a [hedgedRequest] like any other. When the hedgedRequest gives up, it cancels the context of the command,
 // and waits for the driver. The driver then waits for the client.
 
 // prepareAwaited adapts an awaited request that begins now, and returns its context.
-func (n *Node) prepareAwaited(ctx context.Context, req *Errand) context.Context {
-	patience, timeout := req.Patience, scope.AwaitLimit
+func (n *Node) prepareAwaited(ctx context.Context, req *nodeRequest) context.Context {
+	quorumTimeout, timeout := req.QuorumTimeout, scope.AwaitLimit
 	switch {
 	case req.Recurrence == request.Undoing:
-		patience = scope.AwaitLimit
+		quorumTimeout = scope.AwaitLimit
 	case req.Recurrence == request.Unlocking:
-		timeout = patience
+		timeout = quorumTimeout
 		req.deadline = n.lingeringDeadline(ctx)
 	case !n.traits.HasQueue: // the client would return an acquire that is still under way
 		req.uncancelled = true
 	case req.Retries: // a client that obeys deadlines then leaves a dead connection, but not earlier than with redsync
 		timeout = min(max(n.suspectLimit(req), req.Expiry/20), scope.AwaitLimit)
 	}
-	req.SetAwaited(patience, timeout)
+	req.SetAwaited(quorumTimeout, timeout)
 	return scope.Awaited(ctx)
 }
 

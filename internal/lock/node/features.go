@@ -42,7 +42,7 @@ func (n *Node) Permanent(req *pool.Request, err error) bool {
 func (n *Node) Queue() QueueState { return QueueState(n.queue.Load()) }
 
 // recordFeatures records which features the node supports, according to its answer to req.
-func (n *Node) recordFeatures(req *Errand, a *pool.Answer, err error) {
+func (n *Node) recordFeatures(req *nodeRequest, a *pool.Answer, err error) {
 	if err == nil && !n.scripted.Load() {
 		n.served.Store(true)
 		n.scripted.Store(req.Op != pool.Acquire || req.Explain || req.Wait || req.NeedsFenceOrGuard())

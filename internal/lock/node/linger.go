@@ -40,7 +40,7 @@ func (n *Node) Linger(why request.Linger, timeout time.Duration) time.Duration {
 }
 
 // linger returns the context in which req waits for its answer.
-func (n *Node) linger(ctx context.Context, req *Errand) (context.Context, scope.Lingerer) {
+func (n *Node) linger(ctx context.Context, req *nodeRequest) (context.Context, scope.Lingerer) {
 	why, timeout := req.Linger, req.Limits.Timeout
 	if why == 0 || ctx.Done() == nil {
 		return ctx, scope.Lingerer{}

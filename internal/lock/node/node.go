@@ -51,7 +51,7 @@ func New(c Client, s *Server, background *tasks.Group) *Node {
 
 // Ask sends q and returns the answer, like [pool.Pool.Ask].
 func (n *Node) Ask(ctx context.Context, q *request.Request, caller Caller) (pool.Answer, error) {
-	req := Errand{Caller: caller}
+	req := nodeRequest{Caller: caller}
 	req.Request = *q // in the literal, q would be copied twice
 	n.address(&req.Request)
 	a, err := n.Run(ctx, &req)
@@ -61,7 +61,7 @@ func (n *Node) Ask(ctx context.Context, q *request.Request, caller Caller) (pool
 
 // Run sends req, and waits for the answer as long as req allows. Like [pool.Pool.Ask], it can block for longer if the
 // pool is not bounded, so that later commands do not overtake a request that has failed. Run modifies req.
-func (n *Node) Run(ctx context.Context, req *Errand) (a pool.Answer, err error) {
+func (n *Node) Run(ctx context.Context, req *nodeRequest) (a pool.Answer, err error) {
 	start, timeout := time.Now(), req.Limits.Timeout
 	sent, underWay, err := n.waitToSend(ctx, req, start)
 	if err == nil {
@@ -90,16 +90,16 @@ func (n *Node) Run(ctx context.Context, req *Errand) (a pool.Answer, err error) 
 }
 
 // deliver implements Run for a request that begins at the given time, as one of so many requests under way.
-func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underWay int) (a pool.Answer, err error) {
+func (n *Node) deliver(ctx context.Context, req *nodeRequest, start time.Time, underWay int) (a pool.Answer, err error) {
 	if req.Awaited() {
 		ctx = n.prepareAwaited(ctx, req)
 	}
 	if req.Hard {
 		return n.deliverOnce(ctx, req, start)
 	}
-	hurried := n.hurries(req, underWay)
+	makesRoom := n.mustMakeRoom(req, underWay)
 	var finish func(context.Context) (pool.Answer, error)
-	if n.traits.Starter != nil && req.Via == nil && !hurried {
+	if n.traits.Starter != nil && req.Via == nil && !makesRoom {
 		a, finish = n.start(ctx, req)
 		if finish == nil {
 			n.measure(start, nil)
@@ -108,13 +108,13 @@ func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underW
 	}
 	ctx, lingerer := n.linger(ctx, req)
 	defer lingerer.Stop()
-	e := &exchange{Errand: *req, node: n, start: start, hurried: hurried, started: finish}
-	return e.run(ctx)
+	h := &hedgedRequest{nodeRequest: *req, node: n, start: start, makesRoom: makesRoom, started: finish}
+	return h.run(ctx)
 }
 
-// start passes the first copy of req to the [traits.Starter]. Only a request that has no prompt answer then needs an
-// [exchange].
-func (n *Node) start(ctx context.Context, req *Errand) (pool.Answer, func(context.Context) (pool.Answer, error)) {
+// start passes req to the [traits.Starter]. Only a request that has no prompt answer then needs an
+// [hedgedRequest].
+func (n *Node) start(ctx context.Context, req *nodeRequest) (pool.Answer, func(context.Context) (pool.Answer, error)) {
 	wait := req.interval()
 	switch {
 	case req.Linger == request.AfterWork: // it would keep waiting anyway, and watching a context costs time
@@ -122,7 +122,7 @@ func (n *Node) start(ctx context.Context, req *Errand) (pool.Answer, func(contex
 	case req.Op == pool.Release, req.Awaited(): // some clients would drop the command at the deadline
 		ctx = withDeadline{ctx, req.deadline}
 	}
-	return n.traits.Starter.Start(ctx, req.FirstCopy(req.Patience), wait)
+	return n.traits.Starter.Start(ctx, req.Original(req.QuorumTimeout), wait)
 }
 
 // unwatched is how long a release after the work waits before it looks at its context.

@@ -13,9 +13,9 @@ import (
 // behind them for seconds. A try therefore leaves that queue after 5 % of the expiry, and joins its end again. A try
 // stays only while few requests do, so that calls still succeed if the program fills the queue itself.
 
-// stay reports whether a copy of req may wait in the client's queue for its whole timeout. If so, the caller must call
-// endStay when that copy has returned.
-func (n *Node) stay(req *Errand) bool {
+// stay reports whether an attempt of req may wait in the client's queue for its whole timeout. If so, the caller must call
+// endStay when that attempt has returned.
+func (n *Node) stay(req *nodeRequest) bool {
 	yields := req.yields()
 	full := int(n.staying.Add(1)) > n.poolSize.stayingTries()
 	if full && yields {
@@ -29,30 +29,30 @@ func (n *Node) stay(req *Errand) bool {
 func (n *Node) endStay() { n.staying.Add(-1) }
 
 // yields reports whether r lets other commands go first. A cleanup for which no call waits does so too, because it is repeated.
-func (r *Errand) yields() bool {
+func (r *nodeRequest) yields() bool {
 	cleansUpAfterTry := r.CleansUp() && r.Recurrence != request.Unlocking
 	return r.IsTry() || (cleansUpAfterTry && !r.Caller.Needs())
 }
 
-// requeue is called when the only copy of a request has left the client's queue with the given error. It sends the request
+// requeue is called when the only attempt of a request has left the client's queue with the given error. It sends the request
 // again, or returns the reason to give up. A new try of the call would cost more: a retry delay, a script, and the release
 // of the keys on other nodes.
-func (e *exchange) requeue(err error) error {
-	if e.node.Condition(time.Now(), e.Limits.Timeout) != Unresponsive { // in a stall, the try has its whole patience
-		e.inPeak += time.Since(e.sent)
+func (h *hedgedRequest) requeue(err error) error {
+	if h.node.Condition(time.Now(), h.Limits.Timeout) != Unresponsive { // in a stall, the try has its whole quorum timeout
+		h.inPeak += time.Since(h.sent)
 	}
-	if !e.worthRequeuing() {
-		return message.Errorf("%w: the client had no free connection", noAnswerFor(time.Since(e.start)))
+	if !h.worthRequeuing() {
+		return message.Errorf("%w: the client had no free connection", noAnswerFor(time.Since(h.start)))
 	}
 	if errors.Is(err, pool.ErrNotSent) { // never behind a wrapper
-		e.copies--
+		h.attempts--
 	}
-	e.send()
+	h.send()
 	return nil
 }
 
-// worthRequeuing reports whether a grant would still be useful. The validity counts from the first copy, and in a peak, the
+// worthRequeuing reports whether a grant would still be useful. The validity counts from the first attempt, and in a peak, the
 // first renewal needs much time.
-func (e *exchange) worthRequeuing() bool {
-	return e.inPeak < e.Expiry/3 && e.left() > 0 && (e.Caller.Needs() || e.IsLastRelease())
+func (h *hedgedRequest) worthRequeuing() bool {
+	return h.inPeak < h.Expiry/3 && h.left() > 0 && (h.Caller.Needs() || h.IsLastRelease())
 }

@@ -54,7 +54,7 @@ type search struct {
 
 // probe sends the probes that are due. They name the lock of req and carry the values of ctx, so that they reach the same
 // server as req.
-func (n *Node) probe(ctx context.Context, req *Errand, u urgency) {
+func (n *Node) probe(ctx context.Context, req *nodeRequest, u urgency) {
 	now := time.Now()
 	underWay := n.want(now)
 	p := &n.prober
@@ -81,7 +81,7 @@ func (n *Node) probe(ctx context.Context, req *Errand, u urgency) {
 
 // searchAt returns the present search. It begins a new one after an answer or a long pause. The caller holds mu.
 func (p *prober) searchAt(now time.Time) *search {
-	if p.search == nil || (p.search.running == 0 && now.Sub(p.next) > MaxPatience) {
+	if p.search == nil || (p.search.running == 0 && now.Sub(p.next) > UsualQuorumTimeout) {
 		p.search = new(search)
 	}
 	return p.search
@@ -98,16 +98,16 @@ func (s *search) widen(idle int) {
 }
 
 // probeTimeout returns the timeout of a probe for req, if so many idle connections share the given room.
-func (n *Node) probeTimeout(req *Errand, idle, room int) time.Duration {
+func (n *Node) probeTimeout(req *nodeRequest, idle, room int) time.Duration {
 	if idle+1 < room && n.idler != nil { // no connection has to wait for room
 		return n.usualTimeout(min(probeLasts, maxSingles*n.spacing(req)))
 	}
-	patience := n.suspectLimit(req)
+	limit := n.suspectLimit(req)
 	if idle > room { // a native call must have time for the second wave of probes
-		patience = min(patience, (MaxPatience-req.interval())/2)
+		limit = min(limit, (UsualQuorumTimeout-req.interval())/2)
 	}
 	waves := time.Duration(max(1, idle/room))
-	return n.usualTimeout(max(patience/waves, req.pace()))
+	return n.usualTimeout(max(limit/waves, req.pace()))
 }
 
 // due returns how many probes to send now, if so many idle connections are left to try. At most room probes may be under
@@ -162,12 +162,12 @@ func (n *Node) idle(underWay int) int {
 }
 
 // suspectLimit returns how long req can wait for a suspect connection, and still have time to try another connection.
-func (n *Node) suspectLimit(req *Errand) time.Duration {
-	patience := n.usualTimeout(MaxPatience / 2)
+func (n *Node) suspectLimit(req *nodeRequest) time.Duration {
+	limit := n.usualTimeout(UsualQuorumTimeout / 2)
 	if !req.Hard {
-		patience = min(patience, req.Patience/2)
+		limit = min(limit, req.QuorumTimeout/2)
 	}
-	return max(patience, req.Limits.Timeout)
+	return max(limit, req.Limits.Timeout)
 }
 
 // answeredSince reports whether the server has answered a probe that was sent at the given time or later.

@@ -8,11 +8,11 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// MaxPatience is how long a call of the native API waits for a node that its quorum needs.
-const MaxPatience = 3 * time.Second
+// UsualQuorumTimeout is how long a call of the native API waits for a node that its quorum needs.
+const UsualQuorumTimeout = 3 * time.Second
 
 const (
-	// maxInterval limits the time for a prompt answer, so that a long node timeout does not use up the Patience.
+	// maxInterval limits the time for a prompt answer, so that a long node timeout does not use up the quorum timeout.
 	maxInterval = 400 * time.Millisecond
 
 	// usualSpacing is the time between two probes that no idle connection calls for. Each such probe can make the client open a
@@ -23,37 +23,42 @@ const (
 	queuedLatency = time.Second
 )
 
-// An Errand is a request on its way to one node.
-type Errand struct {
+// A nodeRequest is a request on its way to one node.
+type nodeRequest struct {
 	request.Request
 	Caller Caller // may be nil if the request has a hard limit
 
-	// Via serves the request and its probes in place of the node's pool, unless it is nil. It uses the same client.
-	Via pool.Pool
+	Via pool.Pool // nil unless the request comes from Node.AskVia
 
 	deadline    time.Time // what the client receives in place of the caller's deadline; zero for none
 	uncancelled bool      // the client receives a context that never ends
 }
 
-// A Caller waits for the answer to an [Errand] without a hard limit. Its methods are safe for concurrent use.
+// A Caller waits for the answer to a request without a hard limit. Its methods are safe for concurrent use.
 type Caller interface {
 	// Needs reports whether the quorum still depends on the answer. Once it has returned false, it always does.
 	Needs() bool
 
-	// Stray is called if an acquire was sent more than once, and a copy other than the one that Ask has returned may
-	// have had an effect on n. The flag is true if both copies have created the key, which proves that the key was
+	// Stray is called if an acquire was sent more than once, and an attempt other than the one that Ask has returned may
+	// have had an effect on n. The flag is true if both attempts have created the key, which proves that the key was
 	// gone in between. Stray can be called after Ask has returned.
 	Stray(n *Node, anew bool)
 }
 
+// AskVia is like [Node.Ask] for a request that only reads. The pool via serves q and its probes in place of the node's own
+// pool, and must use the same client.
+func (n *Node) AskVia(ctx context.Context, via pool.Pool, q request.Request, caller Caller) (pool.Answer, error) {
+	return n.Run(ctx, &nodeRequest{Request: q, Caller: caller, Via: via})
+}
+
 // interval returns how long a prompt answer may take. The first probe is due after that time.
-func (r *Errand) interval() time.Duration { return min(r.Limits.Timeout, maxInterval) }
+func (r *nodeRequest) interval() time.Duration { return min(r.Limits.Timeout, maxInterval) }
 
 // pace returns the time between two steps while the node is silent.
-func (r *Errand) pace() time.Duration { return max(r.interval()/4, time.Millisecond) }
+func (r *nodeRequest) pace() time.Duration { return max(r.interval()/4, time.Millisecond) }
 
 // spacing returns the time between two probes for req that no idle connection calls for.
-func (n *Node) spacing(req *Errand) time.Duration {
+func (n *Node) spacing(req *nodeRequest) time.Duration {
 	skipped := req.Hard && !n.Only                                                      // until a probe has an answer
 	savesLock := req.KeepsLock() && n.Condition(time.Now(), req.Expiry) != Unresponsive // otherwise the key has expired
 	if skipped || savesLock {
@@ -63,7 +68,7 @@ func (n *Node) spacing(req *Errand) time.Duration {
 }
 
 // poolFor returns the pool that serves req.
-func (n *Node) poolFor(req *Errand) pool.Pool {
+func (n *Node) poolFor(req *nodeRequest) pool.Pool {
 	if req.Via != nil {
 		return req.Via
 	}
@@ -71,7 +76,7 @@ func (n *Node) poolFor(req *Errand) pool.Pool {
 }
 
 // watch returns the context that records which values the client reads for req.
-func (n *Node) watch(ctx context.Context, req *Errand) context.Context {
+func (n *Node) watch(ctx context.Context, req *nodeRequest) context.Context {
 	if req.Linger == request.AfterWork { // the acquire of the same call has shown these values
 		return ctx
 	}
@@ -80,9 +85,9 @@ func (n *Node) watch(ctx context.Context, req *Errand) context.Context {
 
 // waitToSend waits until req may be sent, and deducts the time since start from its limit. It returns the present time and
 // the result of [Node.begin].
-func (n *Node) waitToSend(ctx context.Context, req *Errand, start time.Time) (now time.Time, underWay int, err error) {
+func (n *Node) waitToSend(ctx context.Context, req *nodeRequest, start time.Time) (now time.Time, underWay int, err error) {
 	for now = start; ; now = time.Now() {
-		limit := req.Patience
+		limit := req.QuorumTimeout
 		if now != start && !req.Hard && !req.Caller.Needs() {
 			limit = req.Limits.Timeout
 		}
@@ -92,7 +97,7 @@ func (n *Node) waitToSend(ctx context.Context, req *Errand, start time.Time) (no
 		}
 		underWay, ready := n.begin(now, req)
 		if ready == nil {
-			req.SetPatience(left)
+			req.SetQuorumTimeout(left)
 			return now, underWay, nil
 		}
 		if req.Barrier == nil {
@@ -108,17 +113,17 @@ func (n *Node) waitToSend(ctx context.Context, req *Errand, start time.Time) (no
 	}
 }
 
-// deliverOnce implements deliver for a request with a hard limit, which has no second copy.
-func (n *Node) deliverOnce(ctx context.Context, req *Errand, start time.Time) (pool.Answer, error) {
+// deliverOnce implements deliver for a request with a hard limit, which is never hedged.
+func (n *Node) deliverOnce(ctx context.Context, req *nodeRequest, start time.Time) (pool.Answer, error) {
 	ctx, lingerer := n.linger(ctx, req)
 	defer lingerer.Stop()
-	a, err := n.askWhenFree(ctx, n.poolFor(req), req.FirstCopy(req.Limits.Timeout), nil)
+	a, err := n.askWhenFree(ctx, n.poolFor(req), req.Original(req.Limits.Timeout), nil)
 	n.measure(start, err)
 	return a, err
 }
 
-// hurries reports whether the first copy of req must soon give up its connection, so that probes have room.
-func (n *Node) hurries(req *Errand, underWay int) bool {
+// mustMakeRoom reports whether the first attempt of req must soon give up its connection, so that probes have room.
+func (n *Node) mustMakeRoom(req *nodeRequest, underWay int) bool {
 	if !n.poolSize.crowded(req.Op, underWay) || req.Single() || !req.Caller.Needs() {
 		return false
 	}

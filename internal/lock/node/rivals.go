@@ -27,7 +27,7 @@ func (n *Node) traffic() traffic {
 
 // countsRivals reports whether the rivals of req matter. The second argument is the number of requests under way. With
 // fewer requests than connections, no renewal waits at the gate.
-func (n *Node) countsRivals(req *Errand, underWay int) bool {
+func (n *Node) countsRivals(req *nodeRequest, underWay int) bool {
 	return req.Op == pool.Extend && n.Connections > 0 && underWay >= n.Connections
 }
 
@@ -43,7 +43,7 @@ func (n *Node) recordRivals(before traffic) {
 }
 
 // recordExtension counts a request that has ended with err, if that request was an extension and may have used a connection.
-func (n *Node) recordExtension(req *Errand, err error) {
+func (n *Node) recordExtension(req *nodeRequest, err error) {
 	if req.Op == pool.Extend && !errors.Is(err, pool.ErrNotSent) {
 		n.extensions.Add(1)
 		n.ownExtensions.Add(1)

@@ -82,12 +82,12 @@ func (s *Server) Latency() time.Duration { return time.Duration(s.took.Load()) }
 // usualTimeout returns the given timeout, or a longer one if the server's latest answer was slow. Without that, a slow
 // server would never confirm a request for which no call waits.
 func (s *Server) usualTimeout(timeout time.Duration) time.Duration {
-	return max(timeout, min(2*s.Latency(), MaxPatience))
+	return max(timeout, min(2*s.Latency(), UsualQuorumTimeout))
 }
 
 // begin records that req is about to be sent, and returns the number of requests that are then under way. If req must
 // wait instead, for a barrier or for the end of a silence, begin returns a channel that is closed after that wait.
-func (n *Node) begin(now time.Time, req *Errand) (underWay int, ready <-chan struct{}) {
+func (n *Node) begin(now time.Time, req *nodeRequest) (underWay int, ready <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if req.Barrier != nil {
@@ -108,7 +108,7 @@ func (n *Node) begin(now time.Time, req *Errand) (underWay int, ready <-chan str
 
 // mustWait reports whether req would add to the work that a hung server leaves behind. One new call in each node timeout
 // still sends its acquire, so that calls succeed soon after a partition. The caller holds mu.
-func (n *Node) mustWait(now time.Time, req *Errand) bool {
+func (n *Node) mustWait(now time.Time, req *nodeRequest) bool {
 	tooMany := n.silence.requests >= maxUnanswered && now.Sub(n.silence.sent) < req.Limits.Timeout
 	blocked := n.silence.requests >= maxBlocked && n.clogged(&req.Request)
 	return req.Op == pool.Acquire && (tooMany || blocked || n.redundant(req)) && n.holdsBack(now, req.Limits.Timeout)
@@ -116,7 +116,7 @@ func (n *Node) mustWait(now time.Time, req *Errand) bool {
 
 // redundant reports whether req is one more try of a call while the client still waits for an abandoned try. Each such try
 // would leave another connection in the pool, although the probes already look for a working one.
-func (n *Node) redundant(req *Errand) bool {
+func (n *Node) redundant(req *nodeRequest) bool {
 	inBetween := req.Resumes && req.Retries
 	return inBetween && !req.Hard && n.traits.Late != nil && n.traits.Late.MayAcquireAny()
 }
@@ -193,7 +193,7 @@ func (n *Node) Unavailable(ctx context.Context, req *request.Request) error {
 	if condition != Unresponsive {
 		return nil
 	}
-	skipped := &Errand{Request: req.Hardened()}
+	skipped := &nodeRequest{Request: req.Hardened()}
 	if !clogged && now.Sub(state.sent) > n.spacing(skipped)+skipped.pace() { // a partition may have ended since then
 		return nil
 	}

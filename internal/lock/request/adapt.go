@@ -7,14 +7,16 @@ import "time"
 // They return no new request, as those of variant.go do, because each such result takes several hundred bytes of stack. The
 // goroutine of each node would then have to move to a larger stack in each call.
 
-// SetPatience changes the Patience: see [Limits.Within].
-func (q *Request) SetPatience(patience time.Duration) { q.Limits = q.Limits.Within(patience) }
+// SetQuorumTimeout changes the QuorumTimeout: see [Limits.Within].
+func (q *Request) SetQuorumTimeout(quorumTimeout time.Duration) {
+	q.Limits = q.Limits.Within(quorumTimeout)
+}
 
-// SetAwaited gives the awaited request q a Patience, even if q has a hard limit. The pool receives the timeout forClient in
+// SetAwaited gives the awaited request q a QuorumTimeout, even if q has a hard limit. The pool receives the timeout forClient in
 // any case.
-func (q *Request) SetAwaited(patience, forClient time.Duration) {
+func (q *Request) SetAwaited(quorumTimeout, forClient time.Duration) {
 	q.Hard = false
-	q.Patience = patience
+	q.QuorumTimeout = quorumTimeout
 	q.ForClient = forClient
 }
 

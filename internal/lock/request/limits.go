@@ -7,10 +7,10 @@ type Limits struct {
 	// Timeout is the node timeout: how long to wait for a node that the quorum can do without.
 	Timeout time.Duration
 
-	// Patience is how long to wait for a node that the quorum needs.
-	Patience time.Duration
+	// QuorumTimeout is how long to wait for a node that the quorum needs.
+	QuorumTimeout time.Duration
 
-	// Hard means that the request ends after Timeout in any case, and has no second copy. Patience then equals Timeout.
+	// Hard means that the request ends after Timeout in any case, and is never hedged. QuorumTimeout then equals Timeout.
 	Hard bool
 
 	// InQueue is how long a try stays in the client's queue for connections, if that is longer than Timeout.
@@ -22,7 +22,7 @@ type Limits struct {
 
 // HardLimit returns the limits of a request that ends after the given timeout in any case.
 func HardLimit(timeout time.Duration) Limits {
-	return Limits{Timeout: timeout, Patience: timeout, Hard: true}
+	return Limits{Timeout: timeout, QuorumTimeout: timeout, Hard: true}
 }
 
 // WithTimeout returns l with another node timeout.
@@ -34,17 +34,17 @@ func (l Limits) WithTimeout(timeout time.Duration) Limits {
 	return l
 }
 
-// Within returns l with another Patience. For a hard limit, the node timeout changes too.
-func (l Limits) Within(patience time.Duration) Limits {
-	l.Patience = patience
+// Within returns l with another QuorumTimeout. For a hard limit, the node timeout changes too.
+func (l Limits) Within(quorumTimeout time.Duration) Limits {
+	l.QuorumTimeout = quorumTimeout
 	if l.Hard {
-		l.Timeout = patience
+		l.Timeout = quorumTimeout
 	}
 	return l
 }
 
-// Less deducts the time spent from the Patience, but leaves the node timeout.
+// Less deducts the time spent from the QuorumTimeout, but leaves the node timeout.
 func (l Limits) Less(spent time.Duration) Limits {
-	l.Patience = max(l.Patience-spent, min(l.Patience, l.Timeout))
+	l.QuorumTimeout = max(l.QuorumTimeout-spent, min(l.QuorumTimeout, l.Timeout))
 	return l
 }

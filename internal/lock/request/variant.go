@@ -9,13 +9,13 @@ import (
 
 // This file derives one request from another. No function changes its receiver.
 
-// Within returns q with another Patience: see [Limits.Within].
-func (q Request) Within(patience time.Duration) Request {
-	q.Limits = q.Limits.Within(patience)
+// Within returns q with another QuorumTimeout: see [Limits.Within].
+func (q Request) Within(quorumTimeout time.Duration) Request {
+	q.Limits = q.Limits.Within(quorumTimeout)
 	return q
 }
 
-// After returns q as the next step of a request that has already taken the given time. Both share one Patience, but each
+// After returns q as the next step of a request that has already taken the given time. Both share one QuorumTimeout, but each
 // has at least the node timeout.
 func (q Request) After(earlier *Request, spent time.Duration) Request {
 	q.Limits = earlier.WithTimeout(q.Limits.Timeout).Less(spent)
@@ -38,23 +38,23 @@ func (q *Request) Behind(barrier <-chan struct{}) *Request {
 	return &behind
 }
 
-// FirstCopy returns what a pool receives first.
-func (q *Request) FirstCopy(timeout time.Duration) (first pool.Request) {
+// Original returns what a pool receives first.
+func (q *Request) Original(timeout time.Duration) (first pool.Request) {
 	first = q.Request
 	first.Timeout = cmp.Or(q.ForClient, timeout)
 	return first
 }
 
-// LaterCopy returns what a pool receives while the copy from the given time is unanswered.
-func (q Request) LaterCopy(timeout time.Duration, firstSent time.Time, detour bool) pool.Request {
-	q.Request = q.FirstCopy(timeout)
+// Hedge returns what a pool receives while the attempt from the given time is unanswered.
+func (q Request) Hedge(timeout time.Duration, firstSent time.Time, detour bool) pool.Request {
+	q.Request = q.Original(timeout)
 	q.FirstSent = firstSent
 	q.Detour = detour
-	q.Explain = q.Op == pool.Acquire // the key may be that of the first copy
+	q.Explain = q.Op == pool.Acquire // the key may be that of the original
 	return q.Request
 }
 
-// Delayed returns a copy that has waited for a connection for the given time.
+// Delayed returns an attempt that has waited for a connection for the given time.
 func Delayed(sent pool.Request, waited time.Duration) pool.Request {
 	sent.Timeout -= waited
 	return sent

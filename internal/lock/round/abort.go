@@ -40,7 +40,7 @@ func (c *Claim) abortOnly(ctx context.Context, n *node.Node, q request.Request) 
 }
 
 // GiveBack sends the release q to the nodes that have granted the lock, and reports whether the client can reuse the
-// value. That requires all of them to confirm the release, and no repetition or copy of it to follow. Such a request could
+// value. That requires all of them to confirm the release, and no repeated or hedged release to follow. Such a request could
 // otherwise delete the key of a later grant, after the client has counted that vote.
 func (ns *Nodes) GiveBack(ctx context.Context, c *Claim, q request.Request, granted quorum.Set, until time.Time) bool {
 	t, r := ns.askSome(ctx, c, q, granted)
@@ -54,7 +54,7 @@ func (ns *Nodes) GiveBack(ctx context.Context, c *Claim, q request.Request, gran
 }
 
 // askSome sends q only to the given nodes. For each of the other nodes, it records errNothingToRelease. No quorum
-// depends on the answers, so no node receives a second copy of q.
+// depends on the answers, so q is never hedged.
 func (ns *Nodes) askSome(ctx context.Context, c *Claim, q request.Request, some quorum.Set) (Tally, *Round) {
 	r := ns.newRound(ctx, c, q)
 	return r.send(ctx, some), r

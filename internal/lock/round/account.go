@@ -25,7 +25,7 @@ type account struct {
 	settle func(stray) // nil until the claim has ended; guarded by mu
 }
 
-// A stray is a copy of an acquire that another copy has overtaken. It can set the key even after the release.
+// A stray is an attempt of a hedged acquire that another attempt has overtaken. It can set the key even after the release.
 type stray struct {
 	node   *node.Node
 	ledger ledger.Ledger

@@ -120,7 +120,7 @@ func (t *Tally) countLate(a answer) {
 	if t.Counted(a.node) {
 		return
 	}
-	if timeout := max(a.round.q.Limits.Timeout, a.round.q.Patience); time.Since(a.round.start) >= timeout {
+	if timeout := max(a.round.q.Limits.Timeout, a.round.q.QuorumTimeout); time.Since(a.round.start) >= timeout {
 		a.Answer, a.err = pool.Answer{}, pool.NoAnswer(timeout)
 	}
 	t.count(a.node, a.Answer, a.err)

@@ -63,9 +63,9 @@ func (r *Round) limit() time.Duration {
 	case n == needsNothing:
 		return r.q.Limits.Timeout
 	case n == needsCastingVote: // the client blocks other clients meanwhile, so it waits only as long as redsync does
-		return min(max(r.q.Limits.Timeout, r.q.Expiry/20), r.q.Patience)
+		return min(max(r.q.Limits.Timeout, r.q.Expiry/20), r.q.QuorumTimeout)
 	}
-	return r.q.Patience
+	return r.q.QuorumTimeout
 }
 
 // reconsider is called after each answer.
@@ -89,10 +89,10 @@ func (r *Round) undecided(t *Tally) bool {
 }
 
 // firstWait returns how long a round waits before it turns to the skipped nodes. That is a node timeout, but an
-// extension keeps half of its Patience for their answers.
+// extension keeps half of its quorum timeout for their answers.
 func firstWait(q *request.Request) time.Duration {
 	if q.Op == pool.Extend && !q.Hard {
-		return min(q.Limits.Timeout, q.Patience/2)
+		return min(q.Limits.Timeout, q.QuorumTimeout/2)
 	}
 	return q.Limits.Timeout
 }

@@ -340,7 +340,7 @@ func (c *Claim) release(ctx context.Context, n *node.Node, i int, q *request.Req
 		if a.State == pool.Other {
 			c.update(i, ledger.Ledger.Doubting)
 		}
-		a.State = pool.Yes // the first copy has deleted the key, and only its reply was lost
+		a.State = pool.Yes // the first attempt has deleted the key, and only its reply was lost
 	}
 	rest := l.OwedAfter(&own, ledger.Receipt{Answer: a, Err: err, Early: early})
 	if err == nil {

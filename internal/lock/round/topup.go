@@ -197,7 +197,7 @@ func (u *TopUp) set(i int) (node.Progress, time.Duration) {
 // newRound returns a round that needs no node. Its requests end by themselves, so its timer is for a pool that hangs.
 func (u *TopUp) newRound(q request.Request) *Round {
 	r := u.nodes.newRound(u.ctx, u.Claim, q)
-	r.timer.Reset(q.Patience)
+	r.timer.Reset(q.QuorumTimeout)
 	return r
 }
 

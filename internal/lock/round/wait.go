@@ -44,7 +44,7 @@ func (r *Round) WaitForPeers(ctx context.Context, t *Tally) {
 	}
 	wait := 2 * now.Sub(r.start)
 	if !r.q.Hard {
-		wait = min(wait, r.q.Limits.Timeout, r.q.Patience-now.Sub(r.start))
+		wait = min(wait, r.q.Limits.Timeout, r.q.QuorumTimeout-now.Sub(r.start))
 	}
 	r.WaitForRemaining(ctx, t, now.Add(wait))
 }

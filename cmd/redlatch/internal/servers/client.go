@@ -45,7 +45,7 @@ func newClient(o redis.UniversalOptions, t transport, plainRemedy string, patien
 	o.DisableIdentity = true
 	o.MaintNotificationsConfig = &maintnotifications.Config{Mode: maintnotifications.ModeDisabled}
 
-	limit, hasReadTimeout := max(patience, node.MaxPatience), o.ReadTimeout > 0
+	limit, hasReadTimeout := max(patience, node.UsualQuorumTimeout), o.ReadTimeout > 0
 	dial, read := limit, limit
 	if o.MasterName != "" {
 		dial = 3 * limit // a dial consists of two connections to a Sentinel and one to the master, and outlives its request
