@@ -14,21 +14,21 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A client contains all that the Lockers over one Redis client share, so that a program can create a Locker for each
+// A clientState contains all that the Lockers over one Redis client share, so that a program can create a Locker for each
 // request. It points to the Redis client only while it has work.
-type client struct {
+type clientState struct {
 	server   node.Server
-	line     line.Client
-	registry registry.Client
+	line     line.Shared
+	registry registry.Histories
 	guard    guard.Client
 }
 
-var clients shared.Map[client]
+var clients shared.Map[clientState]
 
 // setNodes creates the Locker's nodes from a poolList, and connects them with the state of their clients.
 func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
 	count := len(list.clients)
-	pools, lines, registries := make([]pool.Pool, count), make([]*line.Client, count), make([]*registry.Client, count)
+	pools, lines, registries := make([]pool.Pool, count), make([]*line.Shared, count), make([]*registry.Histories, count)
 	l.nodes.All = make([]*node.Node, count)
 	for i, described := range list.clients {
 		c := clients.Of(described.Underlying)

@@ -45,10 +45,10 @@ type lockContext struct {
 	context.Context
 
 	caller context.Context
-	call   *scope.Call    // the context of the renewals and the release
-	ofHeld bool           // the context belongs to a Held
-	failed bool           // the function has returned an error; set by run
-	locks  []*renewedLock // sorted by key; never empty
+	call   *scope.CallContext // the context of the renewals and the release
+	ofHeld bool               // the context belongs to a Held
+	failed bool               // the function has returned an error; set by run
+	locks  []*renewedLock     // sorted by key; never empty
 
 	// With several locks, no clock check can cancel the context before this time.
 	nextCheck atomic.Pointer[machine.Deadline]
@@ -64,7 +64,7 @@ func lockContextOf(ctx context.Context) *lockContext {
 
 // newLockContext begins to renew the lock l, which the call has just acquired. The result is derived from ctx. An
 // error means that the start delay was cut short, and that the lock is released.
-func newLockContext(ctx context.Context, call *scope.Call, l *acquisition) (*lockContext, error) {
+func newLockContext(ctx context.Context, call *scope.CallContext, l *acquisition) (*lockContext, error) {
 	if l.mutex.startDelay > 0 {
 		k := new(renewedLock)
 		k.start(call, l, 0)
@@ -85,7 +85,7 @@ func newLockContext(ctx context.Context, call *scope.Call, l *acquisition) (*loc
 }
 
 // newGroupContext is like newLockContext, but for locks that are already being renewed.
-func newGroupContext(ctx context.Context, call *scope.Call, locks []*renewedLock) (*lockContext, error) {
+func newGroupContext(ctx context.Context, call *scope.CallContext, locks []*renewedLock) (*lockContext, error) {
 	inner, cancel := context.WithCancelCause(ctx)
 	c := &lockContext{Context: inner, caller: ctx, call: call, locks: locks}
 	m := locks[0].mutex

@@ -79,7 +79,7 @@ func (m *Mutex) Do(ctx context.Context, fn func(context.Context) error) (err err
 	if m.terms.Shared {
 		return m.reportFailure(call, m.clock(), false, m.failed(errSharedMutex))
 	}
-	l, err := m.lock(call, m.limits(m.limitedTries()))
+	l, err := m.lock(call, m.budget(m.limitedTries()))
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (m *Mutex) Do(ctx context.Context, fn func(context.Context) error) (err err
 }
 
 // limitedTries returns how many times LockContext and Mutex.Do may try to acquire the lock.
-func (s *settings) limitedTries() int {
+func (s *lockOptions) limitedTries() int {
 	if s.terms.Redsync.Tries == 0 && s.maxWait == math.MaxInt64 {
 		return lease.OldTries
 	}

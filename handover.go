@@ -56,7 +56,7 @@ func (h *Held) Detach() (value string, err error) {
 func (m *Mutex) obtain(ctx context.Context) (*acquisition, error) {
 	given := m.Value()
 	if given == "" {
-		return m.lock(ctx, m.limits(m.tries()))
+		return m.lock(ctx, m.budget(m.tries()))
 	}
 	start := m.clock()
 	l, err := m.takeOver(ctx, given)
@@ -84,5 +84,5 @@ func (m *Mutex) takeOver(ctx context.Context, value string) (*acquisition, error
 	if err := m.admit(ctx); err != nil {
 		return nil, err
 	}
-	return m.accept(m.locker.line.TakeOver(ctx, &m.engine, value, m.limits(m.tries())))
+	return m.accept(m.locker.line.TakeOver(ctx, &m.engine, value, m.budget(m.tries())))
 }

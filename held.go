@@ -46,7 +46,7 @@ func (l *Locker) Hold(ctx context.Context, name string, options ...Option) (*Hel
 
 // newHeld returns the Held for the locks that the function acquires, or an error if a lock is already lost. The call lasts
 // as long as the Held.
-func newHeld(call *scope.Call, acquire func() (*lockContext, error)) (held *Held, err error) {
+func newHeld(call *scope.CallContext, acquire func() (*lockContext, error)) (held *Held, err error) {
 	defer func() {
 		if held == nil {
 			call.End()

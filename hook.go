@@ -161,7 +161,7 @@ func (m *Mutex) notify(ctx context.Context, e Event) {
 
 // clock returns the current time, from which the durations of events are computed. If there are no hooks, it returns
 // the zero time without reading the clock.
-func (s *settings) clock() time.Time {
+func (s *lockOptions) clock() time.Time {
 	if len(s.hooks) == 0 {
 		return time.Time{}
 	}
@@ -237,26 +237,26 @@ func (m *Mutex) notifyDegraded(ctx context.Context, l *acquisition) {
 	}
 }
 
-// An observer receives the events of a Mutex's engine. It is a type of its own, so that its methods stay out of the API.
-type observer struct{ mutex *Mutex }
+// An hookObserver receives the events of a Mutex's engine. It is a type of its own, so that its methods stay out of the API.
+type hookObserver struct{ mutex *Mutex }
 
-var _ lease.Observer = observer{}
+var _ lease.Observer = hookObserver{}
 
 // Answered implements [lease.Observer].
-func (o observer) Answered(ctx context.Context, i int, op pool.Op, err error) {
+func (o hookObserver) Answered(ctx context.Context, i int, op pool.Op, err error) {
 	o.mutex.reportNode(ctx, i, op, err)
 }
 
 // Voted implements [lease.Observer].
-func (o observer) Voted(ctx context.Context, start time.Time) {
+func (o hookObserver) Voted(ctx context.Context, start time.Time) {
 	o.mutex.registerConfiguration(ctx, start)
 }
 
 // Guarded implements [lease.Observer].
-func (o observer) Guarded(ctx context.Context) { o.mutex.watchGuard(ctx, o.mutex.engine.Key) }
+func (o hookObserver) Guarded(ctx context.Context) { o.mutex.watchGuard(ctx, o.mutex.engine.Key) }
 
 // Waiting implements [lease.Observer].
-func (o observer) Waiting(ctx context.Context, last *lease.Failure) {
+func (o hookObserver) Waiting(ctx context.Context, last *lease.Failure) {
 	o.mutex.notify(ctx, Event{Kind: Waiting, Err: o.mutex.errorOf(last)})
 }
 

@@ -39,9 +39,9 @@ import (
 // call. If a hook stops the client's very first command, the copy can lack a value such as a tenant: see the limits in
 // docs/reference.md.
 type Locker struct {
-	*servers          // shared with the Lockers that Locker.With returns
-	defaults settings // the settings of new locks
-	problem  error    // set if Locker.With received a nil option or WithValue
+	*servers             // shared with the Lockers that Locker.With returns
+	defaults lockOptions // the settings of new locks
+	problem  error       // set if Locker.With received a nil option or WithValue
 }
 
 // The servers type contains the nodes of a Locker, and the state that all locks of the Locker share.
@@ -120,14 +120,14 @@ func NewJoint(old, new []pool.Pool) *Locker {
 
 // newLocker returns a Locker without nodes.
 func newLocker() *Locker {
-	l := &Locker{servers: &servers{background: new(tasks.Group), closed: make(chan struct{})}, defaults: defaultSettings()}
+	l := &Locker{servers: &servers{background: new(tasks.Group), closed: make(chan struct{})}, defaults: defaultOptions()}
 	l.nodes.Background, l.guards.Background = l.background, l.background
 	return l
 }
 
 // A poolList contains the pools of a configuration, without duplicates.
 type poolList struct {
-	clients []node.Client
+	clients []node.Description
 	err     error // the error of the first invalid pool
 }
 
@@ -161,7 +161,7 @@ func (l *poolList) add(where string, pools []pool.Pool) quorum.Set {
 	return set
 }
 
-// index returns the index of the pool with the given [node.Client.ID], or the length of the list if it has no such pool.
+// index returns the index of the pool with the given [node.Description.ID], or the length of the list if it has no such pool.
 func (l *poolList) index(id any) int {
 	for i := range l.clients {
 		if id != nil && id == l.clients[i].ID {
@@ -227,7 +227,7 @@ func (l *Locker) With(options ...Option) *Locker {
 	if m.latest != nil {
 		m.err = badConfig("WithValue applies to a single lock: pass it to NewMutex, not to With")
 	}
-	return &Locker{servers: l.servers, defaults: m.settings, problem: m.err}
+	return &Locker{servers: l.servers, defaults: m.lockOptions, problem: m.err}
 }
 
 // NewMutex returns a Mutex for the lock with the given name. The lock's key on the servers has the same name, byte for
@@ -238,8 +238,8 @@ func (l *Locker) With(options ...Option) *Locker {
 // If an option is invalid, the methods of the Mutex that use this option return [ErrConfig].
 func (l *Locker) NewMutex(name string, options ...Option) *Mutex {
 	name = strings.Clone(name) // the name outlives the call, and Fiber reuses the bytes of its strings
-	m := &Mutex{locker: l.servers, name: name, settings: l.defaults, err: l.problem}
-	m.engine = lease.Lock{Settings: &m.terms, Key: m.prefix + name, Observer: observer{m}}
+	m := &Mutex{locker: l.servers, name: name, lockOptions: l.defaults, err: l.problem}
+	m.engine = lease.Lock{Terms: &m.terms, Key: m.prefix + name, Observer: hookObserver{m}}
 	if l.servers != nil { // a test can use a zero Locker as a placeholder
 		m.engine.Nodes = &l.nodes
 	}

@@ -24,7 +24,7 @@ type Mutex struct {
 	locker *servers
 	name   string
 	err    error // set if an option is nil, or if WithValue was passed to Locker.With
-	settings
+	lockOptions
 	engine lease.Lock // its key consists of the prefix and the name
 
 	mu      sync.Mutex
@@ -139,12 +139,12 @@ func (m *Mutex) lockCall(ctx context.Context, tries int) error {
 	if m.startDelay != 0 {
 		return m.reportFailure(call, m.clock(), false, m.failed(errDelayOnMutex))
 	}
-	_, err := m.lock(call, m.limits(tries))
+	_, err := m.lock(call, m.budget(tries))
 	return err
 }
 
 // lock acquires the lock, and calls the hooks. The caller counts as a task of the background group.
-func (m *Mutex) lock(ctx context.Context, limits line.Limits) (*acquisition, error) {
+func (m *Mutex) lock(ctx context.Context, limits line.Budget) (*acquisition, error) {
 	start := m.clock()
 	l, waited, err := m.acquire(ctx, limits)
 	if err != nil {
@@ -156,7 +156,7 @@ func (m *Mutex) lock(ctx context.Context, limits line.Limits) (*acquisition, err
 }
 
 // acquire acquires the lock. It also reports whether the call had to wait.
-func (m *Mutex) acquire(ctx context.Context, limits line.Limits) (l *acquisition, waited bool, err error) {
+func (m *Mutex) acquire(ctx context.Context, limits line.Budget) (l *acquisition, waited bool, err error) {
 	if !limits.Resumes() { // otherwise the call was admitted earlier, and must name the silent nodes if ctx has ended
 		if err := m.admit(ctx); err != nil {
 			return nil, false, err
@@ -303,7 +303,7 @@ func (m *Mutex) unusable() error {
 }
 
 // begin returns the context for a call of the API. The argument may be nil. The caller must call End before it returns.
-func (l *servers) begin(ctx context.Context) *scope.Call {
+func (l *servers) begin(ctx context.Context) *scope.CallContext {
 	return l.nodes.Scopes.Begin(orBackground(ctx))
 }
 

@@ -29,8 +29,8 @@ const (
 // Some calls ignore or reject some options. "Options and calls" in docs/reference.md has a table.
 type Option func(*Mutex)
 
-type settings struct {
-	terms      lease.Settings // not embedded, because its fields would become a part of the API
+type lockOptions struct {
+	terms      lease.Terms // not embedded, because its fields would become a part of the API
 	prefix     string
 	maxWait    time.Duration // 0: do not wait
 	maxHold    time.Duration // 0: no limit
@@ -38,10 +38,10 @@ type settings struct {
 	hooks      []Hook
 }
 
-func defaultSettings() settings {
-	return settings{
+func defaultOptions() lockOptions {
+	return lockOptions{
 		maxWait: math.MaxInt64,
-		terms: lease.Settings{
+		terms: lease.Terms{
 			Permits:     1,
 			Expiry:      lease.DefaultExpiry,
 			DriftFactor: defaultDriftFactor,
@@ -52,7 +52,7 @@ func defaultSettings() settings {
 }
 
 // tries returns how many times a call may try to acquire the lock.
-func (s *settings) tries() int { return s.terms.Tries(s.maxWait) }
+func (s *lockOptions) tries() int { return s.terms.Tries(s.maxWait) }
 
 // defaultValues returns the source that all Lockers share, because a source generates many values at a time.
 var defaultValues = sync.OnceValue(func() *owner.Source { return owner.NewSource(owner.Process()) })
@@ -260,7 +260,7 @@ func WithValue(value string) Option {
 }
 
 // check returns an error if a setting is invalid.
-func (s *settings) check() error {
+func (s *lockOptions) check() error {
 	switch {
 	case s.terms.Expiry < time.Millisecond:
 		return badConfig("the expiry is %v: it must be at least 1ms", s.terms.Expiry)
@@ -292,6 +292,6 @@ func (s *settings) check() error {
 
 // longestGrace returns the longest grace period that leaves enough time to renew the lock. A renewal begins when a
 // third of the expiry has passed, and there must be time for two attempts of one node timeout each.
-func (s *settings) longestGrace() time.Duration {
+func (s *lockOptions) longestGrace() time.Duration {
 	return s.terms.Validity() - s.terms.Expiry/3 - 2*s.terms.Timeout()
 }

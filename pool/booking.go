@@ -34,11 +34,11 @@ func ParseHandoff(message string) Handoff {
 // queue stands for a condition that a release does not check.
 func (req *Request) books(h helpers) bool { return req.Booking != 0 && h == withQueue }
 
-// noBooking takes the place of [call.bookingWords] in a command that does not use the booking.
+// noBooking takes the place of [conversation.bookingWords] in a command that does not use the booking.
 const noBooking = ""
 
 // bookingWords returns the words that make wait.lua or handover.lua use the booking.
-func (c *call) bookingWords(h helpers) string {
+func (c *conversation) bookingWords(h helpers) string {
 	if !c.books(h) {
 		return noBooking
 	}
@@ -54,12 +54,12 @@ func (c *call) bookingWords(h helpers) string {
 const transitJitter = 20 * time.Millisecond
 
 // bookingDeadline returns the time on the server's clock, in Unix milliseconds, after which the request must not book.
-func (c *call) bookingDeadline() int64 {
+func (c *conversation) bookingDeadline() int64 {
 	return c.start.Add(c.BookedFor+transitJitter).UnixMilli() + c.redis.transit.Load()
 }
 
 // cutArrival returns a reply of wait.lua without the time of the request's arrival, and records that time.
-func (c *call) cutArrival(reply any) any {
+func (c *conversation) cutArrival(reply any) any {
 	list, _ := reply.([]any)
 	if len(list) != 7 {
 		return reply
@@ -71,7 +71,7 @@ func (c *call) cutArrival(reply any) any {
 
 // withoutBooking repeats the request after the server has refused a command with the key of the booking. The wait queue might
 // still work. Later requests for the lock do not book for the duration refusalTTL.
-func (c *call) withoutBooking() (Answer, error) {
+func (c *conversation) withoutBooking() (Answer, error) {
 	c.redis.refusals.note(&c.redis.refusals.unbooked, c.Name, refusalTTL)
 	c.Booking = 0
 	return c.ask()

@@ -97,7 +97,7 @@ func (r *Redis) Forget(ctx context.Context, timeout time.Duration, name string) 
 	}
 	// A wrapper of the client might change keys only in SET and in scripts. A plain DEL would then delete other keys.
 	command := append([]any{"EVAL", "return redis.call('DEL', (table.unpack or unpack)(KEYS))", int64(len(keys))}, keys...)
-	c := call{redis: r, ctx: ctx, start: time.Now(), Request: Request{Timeout: timeout}}
+	c := conversation{redis: r, ctx: ctx, start: time.Now(), Request: Request{Timeout: timeout}}
 	_, err := c.do(command...)
 	return err
 }

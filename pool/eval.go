@@ -11,7 +11,7 @@ import (
 )
 
 // eval runs a script, for which args is the EVALSHA command.
-func (c *call) eval(s *Script, args []any) (any, error) {
+func (c *conversation) eval(s *Script, args []any) (any, error) {
 	cmd := c.prepare(s, args)
 	return c.replyTo(cmd, c.send(cmd.args))
 }
@@ -22,7 +22,7 @@ func (c *call) eval(s *Script, args []any) (any, error) {
 //
 // An overdue renewal always sends the whole script. Hundreds of them can wait in the client's queue
 // during a restart, and each NOSCRIPT would send one to the end of that queue.
-func (c *call) prepare(s *Script, args []any) prepared {
+func (c *conversation) prepare(s *Script, args []any) prepared {
 	overdue := c.Op == Extend && scope.IsOverdueRenewal(c.ctx)
 	if overdue || slices.Contains(c.redis.refusals.missing.all(), s) {
 		return prepared{script: s, args: s.insteadOfHash(args), whole: true}
@@ -32,7 +32,7 @@ func (c *call) prepare(s *Script, args []any) prepared {
 
 // replyTo returns the reply to cmd after its first attempt. If the server has not loaded the script,
 // replyTo sends the whole script.
-func (c *call) replyTo(cmd prepared, first attempt) (any, error) {
+func (c *conversation) replyTo(cmd prepared, first attempt) (any, error) {
 	reply, err := c.retry(cmd.args, first)
 	refusal := cmd.suspectedRefusal(err)
 	if refusedWith(refusal, "") && c.outlastsContext() {
@@ -66,12 +66,12 @@ func (cmd prepared) suspectedRefusal(err error) error {
 
 // outlastsContext reports whether the context has ended, but a refused command must still be replaced by one that the server
 // accepts. That is true of an awaited release, because no pending release follows it.
-func (c *call) outlastsContext() bool {
+func (c *conversation) outlastsContext() bool {
 	return c.Op == Release && c.ctx.Err() != nil && scope.IsAwaited(c.ctx)
 }
 
 // noteLoaded records that the server has replied to cmd, so that later requests use the hash again.
-func (c *call) noteLoaded(cmd prepared) {
+func (c *conversation) noteLoaded(cmd prepared) {
 	if cmd.whole {
 		c.redis.refusals.missing.remove(cmd.script)
 	}

@@ -163,7 +163,7 @@ func (i *inspecting) ask(args ...any) (reply any, answered bool) {
 	if i.err != nil {
 		return nil, false
 	}
-	c := call{redis: i.redis, ctx: i.ctx, start: time.Now(), Request: Request{Timeout: i.timeout}}
+	c := conversation{redis: i.redis, ctx: i.ctx, start: time.Now(), Request: Request{Timeout: i.timeout}}
 	reply, err := c.do(args...)
 	if err == nil || refusedWith(err, "") {
 		return reply, true
@@ -337,7 +337,7 @@ func (r *Redis) Guard(ctx context.Context, timeout time.Duration, name string, d
 // inspect runs a script that tests whether the server allows the given feature. It returns an
 // error if the server does not allow the feature.
 func (r *Redis) inspect(ctx context.Context, timeout time.Duration, feature string, keys []any, guard time.Duration) error {
-	c := call{redis: r, ctx: ctx, start: time.Now(), Request: Request{Timeout: timeout}}
+	c := conversation{redis: r, ctx: ctx, start: time.Now(), Request: Request{Timeout: timeout}}
 	s := &inspectScript
 	if feature == "lock" {
 		s = &inspectLockScript

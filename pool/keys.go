@@ -97,17 +97,17 @@ func IsHelperKey(name string) bool {
 // keyCache caches the names of recently used locks and of their wait queues, already converted to
 // type any for use as command arguments. Without the cache, acquiring and releasing a free lock
 // would allocate 50% more memory.
-type keyCache [64]atomic.Pointer[keys]
+type keyCache [64]atomic.Pointer[lockKeys]
 
-// keys contains the names of a lock's keys.
-type keys struct {
+// lockKeys contains the names of a lock's keys.
+type lockKeys struct {
 	name  string
 	lock  any // the name field, already converted to type any
 	queue any // the wait queue, or nil if the lock cannot have helper keys
 }
 
 // of returns the keys of the lock with the given name.
-func (c *keyCache) of(name string) *keys {
+func (c *keyCache) of(name string) *lockKeys {
 	slot := &c[hash(name)%uint32(len(c))]
 	if k := slot.Load(); k != nil && k.name == name {
 		return k
@@ -117,8 +117,8 @@ func (c *keyCache) of(name string) *keys {
 	return k
 }
 
-func keysOf(name string) *keys {
-	k := &keys{name: name, lock: name}
+func keysOf(name string) *lockKeys {
+	k := &lockKeys{name: name, lock: name}
 	if queue := helperKey(name, queueKind); queue != "" {
 		k.queue = queue
 	}

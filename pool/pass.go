@@ -18,7 +18,7 @@ func (req *Request) validPass() bool {
 }
 
 // mayPass reports whether the Pass of the request is worth a try.
-func (c *call) mayPass() bool {
+func (c *conversation) mayPass() bool {
 	name := c.Pass.Name
 	if c.Name != PermitKey(name, c.Pass.Permit) { // a wrapper of the pool has changed only the Name of the request
 		return false
@@ -32,7 +32,7 @@ func (req *Request) passes(h helpers) bool { return req.Pass != nil && req.HandO
 
 // passCommand returns the command that runs pass.lua. Its numbers are strings, because drivers take an integer argument for
 // the expiry of an acquire.
-func (req *Request) passCommand(k *keys) []any {
+func (req *Request) passCommand(k *lockKeys) []any {
 	p := req.Pass
 	return []any{
 		"EVALSHA", passScript.hash, int64(4),
@@ -59,7 +59,7 @@ func (req *Request) passAnswer(reply any) (Answer, error) {
 
 // withoutPass repeats the release after the server has refused pass.lua. Both wait queues might still work. Later releases
 // of the lock's permits avoid that script for the duration refusalTTL.
-func (c *call) withoutPass() (Answer, error) {
+func (c *conversation) withoutPass() (Answer, error) {
 	c.redis.refusals.note(&c.redis.refusals.unpassed, c.Pass.Name, refusalTTL)
 	c.Pass = nil
 	return c.ask()

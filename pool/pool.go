@@ -71,7 +71,7 @@ func (r *Redis) Commander() Commander { return r.commander }
 // the command. If an Acquire was sent more than once and the key exists, Ask reads the key to find
 // out whether an earlier attempt set it.
 func (r *Redis) Ask(ctx context.Context, req Request) (Answer, error) {
-	c := call{redis: r, ctx: ctx, start: time.Now(), Request: req, resent: !req.FirstSent.IsZero()}
+	c := conversation{redis: r, ctx: ctx, start: time.Now(), Request: req, resent: !req.FirstSent.IsZero()}
 	return c.conclude(c.ask())
 }
 
@@ -81,9 +81,9 @@ func (r *Redis) CanStart() bool { return r.starter != nil }
 // Start is to [Redis.Ask] what [Starter.Start] is to Do. It returns either the answer, or a function that completes
 // the request. The caller must call that function exactly once.
 func (r *Redis) Start(ctx context.Context, req *Request, wait time.Duration) (a Answer, finish func(context.Context) (Answer, error)) {
-	c := call{redis: r, ctx: ctx, start: time.Now(), Request: *req, resent: !req.FirstSent.IsZero()}
+	c := conversation{redis: r, ctx: ctx, start: time.Now(), Request: *req, resent: !req.FirstSent.IsZero()}
 	if !c.startsWithin(wait) {
-		return Answer{}, c.later((*call).ask)
+		return Answer{}, c.later((*conversation).ask)
 	}
 	cmd, err := c.build()
 	if err != nil {
@@ -91,12 +91,12 @@ func (r *Redis) Start(ctx context.Context, req *Request, wait time.Duration) (a 
 	}
 	reply, unfinished := r.starter.Start(ctx, c.Timeout, wait, cmd.args)
 	if unfinished != nil {
-		return Answer{}, c.later(func(c *call) (Answer, error) { return c.complete(cmd, c.waitFor(unfinished)) })
+		return Answer{}, c.later(func(c *conversation) (Answer, error) { return c.complete(cmd, c.waitFor(unfinished)) })
 	}
 	c.sent = true
 	c.noteLoaded(cmd)
 	if c.needsKeyCheck(cmd, reply) { // Start sends only one command
-		return Answer{}, c.later((*call).checkResentAcquire)
+		return Answer{}, c.later((*conversation).checkResentAcquire)
 	}
 	answer, err := c.read(cmd, reply)
 	if err != nil {
@@ -106,14 +106,14 @@ func (r *Redis) Start(ctx context.Context, req *Request, wait time.Duration) (a 
 }
 
 // startsWithin reports whether [Starter.Start] can send the first command of the request with the given wait.
-func (c *call) startsWithin(wait time.Duration) bool {
+func (c *conversation) startsWithin(wait time.Duration) bool {
 	ordinary := !c.Detour && !c.resent && c.RetainAs == ""
 	fits := 0 < wait && wait < c.Timeout
 	return c.redis.CanStart() && ordinary && fits
 }
 
 // build returns the first command of the request, or the reason why the request cannot work.
-func (c *call) build() (prepared, error) {
+func (c *conversation) build() (prepared, error) {
 	if err := c.validate(); err != nil {
 		return prepared{}, err
 	}

@@ -53,7 +53,7 @@ var _ Reader = (*Redis)(nil)
 
 // Read implements [Reader]. If the server denies access to the wait queue, Read reports no waiting clients.
 func (r *Redis) Read(ctx context.Context, req Request) (Entry, error) {
-	c := call{redis: r, ctx: ctx, start: time.Now(), Request: Request{Timeout: req.Timeout, Detour: req.Detour}}
+	c := conversation{redis: r, ctx: ctx, start: time.Now(), Request: Request{Timeout: req.Timeout, Detour: req.Detour}}
 	var reply any
 	var err error
 	queue := helperKey(req.Name, queueKind)

@@ -62,7 +62,7 @@ var (
 // Record returns what the server stores for the lock with the given name. The timeout has the same
 // meaning as in a [Request]. If the server denies access to the helper keys, Record reports only the key.
 func (r *Redis) Record(ctx context.Context, timeout time.Duration, name string) (Record, error) {
-	c := call{redis: r, ctx: ctx, start: time.Now(), Request: Request{Timeout: timeout}}
+	c := conversation{redis: r, ctx: ctx, start: time.Now(), Request: Request{Timeout: timeout}}
 	var reply any
 	var err error
 	queue := helperKey(name, queueKind)
@@ -127,6 +127,6 @@ func recordOf(reply any) (Record, bool) {
 // key had before the call. If the TTL is [NoExpiry], or 0 because it is unknown, ForceRelease has
 // changed nothing. The timeout has the same meaning as in a [Request].
 func (r *Redis) ForceRelease(ctx context.Context, timeout time.Duration, name, owner, value string, longer time.Duration) (Answer, error) {
-	c := call{redis: r, ctx: ctx, start: time.Now(), Request: Request{Op: Check, Name: name, Timeout: timeout}}
+	c := conversation{redis: r, ctx: ctx, start: time.Now(), Request: Request{Op: Check, Name: name, Timeout: timeout}}
 	return c.stateAndTTL(c.eval(&forceScript, []any{"EVALSHA", forceScript.hash, int64(1), name, owner, value, longer.Milliseconds()}))
 }

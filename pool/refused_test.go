@@ -24,7 +24,7 @@ func TestAdviceNamesTheCause(t *testing.T) {
 		"ERR unknown command 'evalsha', with args beginning with: 'AUTH script' ": "EVAL and EVALSHA; if the server is a Sentinel",
 		"ERR unknown command, with args beginning with: 'invalid password'":       "EVAL and EVALSHA",
 	} {
-		c := call{Request: Request{Op: Acquire, Name: "job", Fenced: true, Guard: time.Minute}}
+		c := conversation{Request: Request{Op: Acquire, Name: "job", Fenced: true, Guard: time.Minute}}
 		err := c.whyRefused(&ServerError{Message: reply})
 		if errors.Is(err, ErrUnsupported) || err.Error() != reply {
 			t.Errorf("%s: got %q, want the reply without blame on the script", reply, err)

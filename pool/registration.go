@@ -66,7 +66,7 @@ func (r *Redis) Register(ctx context.Context, m Registration) (Registrations, er
 	if m.Known {
 		known = "1"
 	}
-	c := call{redis: r, ctx: ctx, start: time.Now(), Request: Request{Timeout: m.Timeout}}
+	c := conversation{redis: r, ctx: ctx, start: time.Now(), Request: Request{Timeout: m.Timeout}}
 	reply, err := c.eval(&registerScript, []any{
 		"EVALSHA", registerScript.hash, int64(2), nodeKey, configurationsKey,
 		m.Name, known, m.Configuration, m.TTL.Milliseconds(), NameTTL.Milliseconds(),

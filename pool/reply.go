@@ -7,7 +7,7 @@ import (
 )
 
 // read converts the reply to cmd into an Answer. It sends nothing.
-func (c *call) read(cmd prepared, reply any) (Answer, error) {
+func (c *conversation) read(cmd prepared, reply any) (Answer, error) {
 	used := cmd.helpers
 	switch {
 	case cmd.isSet():
@@ -42,7 +42,7 @@ func setAnswer(reply any) (Answer, error) {
 
 // acquired converts the reply of a lock-acquiring script into an Answer. The last argument is the
 // set of helper keys that the script used.
-func (c *call) acquired(reply any, used helpers) (a Answer, err error) {
+func (c *conversation) acquired(reply any, used helpers) (a Answer, err error) {
 	if refusal := guardRefusal(reply); refusal != nil {
 		return Answer{}, refusal
 	}
@@ -69,7 +69,7 @@ func (c *call) acquired(reply any, used helpers) (a Answer, err error) {
 
 // explained converts the reply of acquire.lua into an Answer. If the script has found a key, the
 // reply contains the value and the time to live of that key.
-func (c *call) explained(reply any) (Answer, error) {
+func (c *conversation) explained(reply any) (Answer, error) {
 	list, _ := reply.([]any)
 	if len(list) != 3 {
 		return Answer{}, unexpected(c.Op, reply)
@@ -97,7 +97,7 @@ func (req *Request) stateAnswer(reply any) (Answer, error) {
 }
 
 // stateAndTTL builds an Answer from a script's reply, which consists of a state and a time to live.
-func (c *call) stateAndTTL(reply any, err error) (Answer, error) {
+func (c *conversation) stateAndTTL(reply any, err error) (Answer, error) {
 	if err != nil {
 		return Answer{}, err
 	}

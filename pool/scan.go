@@ -120,7 +120,7 @@ func (r *Redis) scan(ctx context.Context, req Request, added string, page func([
 
 // runScan runs scan.lua. The arguments begin with the number of keys.
 func (r *Redis) runScan(ctx context.Context, req Request, args ...any) ([]any, error) {
-	c := call{redis: r, ctx: ctx, start: time.Now(), Request: Request{Timeout: req.Timeout, Detour: req.Detour}}
+	c := conversation{redis: r, ctx: ctx, start: time.Now(), Request: Request{Timeout: req.Timeout, Detour: req.Detour}}
 	reply, err := c.eval(&scanScript, append([]any{"EVALSHA", scanScript.hash}, args...))
 	list, _ := reply.([]any)
 	return list, err

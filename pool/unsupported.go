@@ -36,7 +36,7 @@ const useDelay = "leave out WithRestartGuard and use WithStartDelay"
 // whyRefused adds an explanation to err if the server refused a request that needs a fencing token,
 // the restart guard or readers. If permissions are missing, the explanation lists the commands and
 // keys that the server must allow.
-func (c *call) whyRefused(err error) error {
+func (c *conversation) whyRefused(err error) error {
 	needs := c.required()
 	if needs == 0 || err == nil {
 		return err

@@ -40,7 +40,7 @@ func (req *Request) withCounterTTL(s *Script, command []any, h helpers) (*Script
 
 // cutFence splits the reply of vote.lua into two parts: the reply of the script that vote.lua
 // wraps, and the fencing token.
-func (c *call) cutFence(reply any) (inner any, fence int64, err error) {
+func (c *conversation) cutFence(reply any) (inner any, fence int64, err error) {
 	list, _ := reply.([]any)
 	if len(list) == 0 {
 		return nil, 0, unexpected(c.Op, reply)

@@ -88,7 +88,7 @@ func TestSlowAcquireSuspectsItsOwnKey(t *testing.T) {
 	for took, suspects := range map[time.Duration]bool{2900 * time.Millisecond: false, 3 * time.Second: true} {
 		synctest.Test(t, func(t *testing.T) {
 			l := hidingLibrary{newLibrary(nil)}
-			l.Send = func(*driver.Call) (any, bool, error) {
+			l.Send = func(*driver.ClientCall) (any, bool, error) {
 				time.Sleep(took)
 				return []any{int64(0), time.Hour.Milliseconds(), "v"}, false, nil
 			}

@@ -14,8 +14,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A Call is a command that a [Sender] has started.
-type Call struct {
+// A ClientCall is a command that a [Sender] has started.
+type ClientCall struct {
 	Outgoing
 	Context Context
 	Began   time.Time
@@ -23,7 +23,7 @@ type Call struct {
 	Awaits  time.Duration // how long the caller still waits for the library; valid in [Context.OnGivenUp]
 
 	sender    *Sender
-	goroutine aside.Call
+	goroutine aside.Goroutine
 	forget    func() // the result of State.abandon
 	overdue   bool   // Sender.Overdue was called
 	leftQueue bool   // the queue limit has passed
@@ -44,26 +44,26 @@ const (
 )
 
 // Left returns how much of the timeout is left.
-func (c *Call) Left() time.Duration { return c.Timeout - time.Since(c.Began) }
+func (c *ClientCall) Left() time.Duration { return c.Timeout - time.Since(c.Began) }
 
 // Connected records that the command has left the client's queue with a connection, or with the right to open one. The
 // queue limit then no longer cancels the command, because some clients would close that connection. A driver calls Connected
 // from within [Sender.Send] if it can tell, and may do so for each attempt.
-func (c *Call) Connected() {
+func (c *ClientCall) Connected() {
 	if c.phase.CompareAndSwap(queued, connected) {
 		c.sender.Usage.add(1)
 	}
 }
 
-// The phases of a [Call].
+// The phases of a [ClientCall].
 const (
 	queued    int32 = iota // the command is not known to have a connection
-	connected              // see Call.Connected
+	connected              // see ClientCall.Connected
 	returned               // a late call of Connected has no effect
 )
 
 // finish waits for the command, and returns the results of Do.
-func (c *Call) finish(ctx context.Context) (reply any, resent bool, err error) {
+func (c *ClientCall) finish(ctx context.Context) (reply any, resent bool, err error) {
 	for !c.goroutine.Returned() {
 		if ctx.Err() != nil || c.Left() <= 0 {
 			return c.giveUp(ctx)
@@ -76,7 +76,7 @@ func (c *Call) finish(ctx context.Context) (reply any, resent bool, err error) {
 }
 
 // promptFor returns how long a reply counts as prompt.
-func (c *Call) promptFor() time.Duration {
+func (c *ClientCall) promptFor() time.Duration {
 	if c.sender.Overdue == nil {
 		return c.Timeout
 	}
@@ -84,7 +84,7 @@ func (c *Call) promptFor() time.Duration {
 }
 
 // reportIfOverdue calls [Sender.Overdue] if that is due, or else returns the time until then.
-func (c *Call) reportIfOverdue(ctx context.Context) time.Duration {
+func (c *ClientCall) reportIfOverdue(ctx context.Context) time.Duration {
 	if c.overdue || c.sender.Overdue == nil {
 		return aside.Forever
 	}
@@ -97,7 +97,7 @@ func (c *Call) reportIfOverdue(ctx context.Context) time.Duration {
 }
 
 // leaveQueueIfDue applies [scope.WithQueueLimit] if that is due, or else returns the time until then.
-func (c *Call) leaveQueueIfDue(ctx context.Context) time.Duration {
+func (c *ClientCall) leaveQueueIfDue(ctx context.Context) time.Duration {
 	limit, ok := scope.QueueLimit(ctx)
 	if !ok || !c.sender.Pooled || c.phase.Load() != queued {
 		return aside.Forever
@@ -111,7 +111,7 @@ func (c *Call) leaveQueueIfDue(ctx context.Context) time.Duration {
 }
 
 // giveUp leaves the command to the client library. If the command is awaited or overtaken, giveUp first waits for the library.
-func (c *Call) giveUp(ctx context.Context) (reply any, resent bool, err error) {
+func (c *ClientCall) giveUp(ctx context.Context) (reply any, resent bool, err error) {
 	if scope.IsAwaited(ctx) {
 		c.Awaits = scope.AwaitLimit - time.Since(c.Began)
 		c.Context.giveUp(context.Canceled)
@@ -136,7 +136,7 @@ func (c *Call) giveUp(ctx context.Context) (reply any, resent bool, err error) {
 }
 
 // awaitLastAttempt prevents further attempts of the command, and waits up to limit for an attempt that is under way.
-func (c *Call) awaitLastAttempt(limit time.Duration) {
+func (c *ClientCall) awaitLastAttempt(limit time.Duration) {
 	c.withdraw()
 	c.Awaits = limit
 	if c.sender.CancelCloses {
@@ -147,7 +147,7 @@ func (c *Call) awaitLastAttempt(limit time.Duration) {
 }
 
 // result returns the results of Do for a command that has returned.
-func (c *Call) result(ctx context.Context) (reply any, resent bool, err error) {
+func (c *ClientCall) result(ctx context.Context) (reply any, resent bool, err error) {
 	switch {
 	case c.err == nil:
 		return c.reply, c.resent, nil

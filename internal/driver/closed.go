@@ -34,7 +34,7 @@ func (e *clientClosed) Is(target error) bool { return target == pool.ErrClientCl
 
 // checkClosed returns the error of a command. If that error wrongly blames a closed client, checkClosed returns the error
 // of a broken connection instead, or of a command that was not sent.
-func (s *Sender) checkClosed(call *Call, err error) error {
+func (s *Sender) checkClosed(call *ClientCall, err error) error {
 	var suspicion *clientClosed
 	if !errors.As(err, &suspicion) || s.trusting || s.isClosed(call) {
 		return err
@@ -50,7 +50,7 @@ func (s *Sender) checkClosed(call *Call, err error) error {
 //
 // A closed cluster client of go-redis retries before it returns the error. The command therefore outlasts a caller
 // that gives up, and later calls reuse the result until a command succeeds.
-func (s *Sender) isClosed(call *Call) bool {
+func (s *Sender) isClosed(call *ClientCall) bool {
 	if s.Whole != nil {
 		return s.Whole.isClosed(call)
 	}

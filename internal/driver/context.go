@@ -87,7 +87,7 @@ func (c *Context) end(err error) func() {
 }
 
 // leaveQueue cancels the context although the caller keeps waiting. Go-redis and redigo then stop waiting for a connection,
-// but finish the attempt of a command that has one. Go-redis v8 would close that connection: see [Call.Connected].
+// but finish the attempt of a command that has one. Go-redis v8 would close that connection: see [ClientCall.Connected].
 // A deadline would look like a failing server to a circuit breaker.
 func (c *Context) leaveQueue() {
 	c.mu.Lock()

@@ -44,7 +44,7 @@ type Sender struct {
 
 	// Send passes a command to the client library, after [Outgoing.Begin] has succeeded. It blocks for as long as the
 	// library does, and has the results of [pool.Commander.Do]. The Sender converts timeouts and context errors.
-	Send func(*Call) (reply any, resent bool, err error)
+	Send func(*ClientCall) (reply any, resent bool, err error)
 
 	// Pooled means that each command waits for a connection of its own, so that a cancellation affects no other command.
 	Pooled bool
@@ -85,14 +85,14 @@ func (s *Sender) Start(ctx context.Context, timeout, wait time.Duration, args []
 // ReadTimeout implements [Batcher] for a driver that does not know the timeout of its client.
 func (s *Sender) ReadTimeout() time.Duration { return assumedReadTimeout }
 
-func (s *Sender) start(ctx context.Context, timeout time.Duration, args []any) *Call {
-	c := &Call{Outgoing: Outgoing{Args: args}, Began: time.Now(), Timeout: cmp.Or(timeout, aside.Forever), sender: s}
+func (s *Sender) start(ctx context.Context, timeout time.Duration, args []any) *ClientCall {
+	c := &ClientCall{Outgoing: Outgoing{Args: args}, Began: time.Now(), Timeout: cmp.Or(timeout, aside.Forever), sender: s}
 	var deadline time.Time
 	if timeout != 0 {
 		deadline = c.Began.Add(timeout)
 	}
 	c.Context.init(ctx, deadline)
-	c.goroutine.Start(c.Began, (*task)(c))
+	c.goroutine.Start(c.Began, (*clientTask)(c))
 	return c
 }
 
@@ -104,17 +104,17 @@ func postpone(do func(context.Context, time.Duration, ...any) (any, bool, error)
 	}
 }
 
-// A task is the work of the goroutine of a Call.
-type task Call
+// A clientTask is the work of the goroutine of a ClientCall.
+type clientTask ClientCall
 
 // Run implements [aside.Task].
-func (t *task) Run() {
-	t.reply, t.resent, t.err = t.sender.Send((*Call)(t))
+func (t *clientTask) Run() {
+	t.reply, t.resent, t.err = t.sender.Send((*ClientCall)(t))
 	if t.phase.Swap(returned) == connected {
 		t.sender.Usage.add(-1)
 	}
 	if t.err != nil { // the check allocates
-		t.err = t.sender.checkClosed((*Call)(t), t.err)
+		t.err = t.sender.checkClosed((*ClientCall)(t), t.err)
 	} else if t.sender.closed.Load() { // a wrapper has replaced its closed client
 		t.sender.closed.Store(false)
 	}
@@ -122,4 +122,4 @@ func (t *task) Run() {
 }
 
 // Late implements [aside.Task].
-func (t *task) Late() { t.forget() }
+func (t *clientTask) Late() { t.forget() }

@@ -20,7 +20,7 @@ func (*library) Idle() int          { return 16 }
 func (*library) HidesResends() bool { return false }
 
 func newLibrary(send func(ctx context.Context) error) *library {
-	return &library{driver.Sender{State: new(driver.State), Send: func(call *driver.Call) (any, bool, error) {
+	return &library{driver.Sender{State: new(driver.State), Send: func(call *driver.ClientCall) (any, bool, error) {
 		call.Begin()
 		return nil, false, send(&call.Context)
 	}}}
@@ -108,7 +108,7 @@ func TestPause(t *testing.T) {
 func TestStartReturnsOnlyTheReplyOfACommandSentOnce(t *testing.T) {
 	for _, resent := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			s := driver.Sender{State: new(driver.State), Send: func(call *driver.Call) (any, bool, error) {
+			s := driver.Sender{State: new(driver.State), Send: func(call *driver.ClientCall) (any, bool, error) {
 				call.Begin()
 				return "OK", resent, nil
 			}}

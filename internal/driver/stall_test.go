@@ -51,7 +51,7 @@ func TestQueueLimitSparesAConnectedCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLibrary(nil)
 		l.Pooled = true
-		l.Send = func(call *driver.Call) (any, bool, error) {
+		l.Send = func(call *driver.ClientCall) (any, bool, error) {
 			call.Begin()
 			time.Sleep(900 * time.Millisecond)
 			call.Connected()

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A Usage measures for how long the commands of locks hold at least half of a client's connections: see [Call.Connected]. It is
+// A Usage measures for how long the commands of locks hold at least half of a client's connections: see [ClientCall.Connected]. It is
 // safe for concurrent use.
 type Usage struct {
 	half atomic.Int64 // written with mu

@@ -18,7 +18,7 @@ import (
 const redialPause = 50 * time.Millisecond
 
 // sendPastCancelledDials is like sendAlone, but repeats a release that has only met the cancelled dial of another command.
-func (c *commander) sendPastCancelledDials(call *driver.Call) (reply any, resent bool, err error) {
+func (c *commander) sendPastCancelledDials(call *driver.ClientCall) (reply any, resent bool, err error) {
 	for {
 		reply, resent, err = c.sendAlone(call)
 		if !isCancelledDial(err) || driver.RoleOf(call.Args) != role.Releases {

@@ -12,12 +12,12 @@ import (
 type stamp struct{ standIn }
 
 // gated reports whether a call is a renewal that may have passed a gate. Only a client with a known limit has one.
-func (c *commander) gated(call *driver.Call) bool {
+func (c *commander) gated(call *driver.ClientCall) bool {
 	return c.client.Connections > 0 && scope.IsRenewal(&call.Context)
 }
 
 // addStamp replaces the expiry in the arguments of a call by a stamp, if the command has an expiry.
-func addStamp(args []any, call *driver.Call) {
+func addStamp(args []any, call *driver.ClientCall) {
 	if i := indexOfExpiry(args); i >= 0 {
 		args[i] = &stamp{standIn{original: args[i], call: call}}
 	}

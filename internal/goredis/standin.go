@@ -11,10 +11,10 @@ import (
 // A standIn makes a [mark] or a [stamp] appear in a hook's log as the argument that it replaces. None of its methods
 // counts as a write of the command.
 type standIn struct {
-	original any          // an expiry of type int64, or the empty string
-	call     *driver.Call // nil in a pipeline
-	printed  atomic.Bool  // a hook has read the original, and might send that instead
-	written  atomic.Int32 // how many attempts of a mark the server may have executed
+	original any                // an expiry of type int64, or the empty string
+	call     *driver.ClientCall // nil in a pipeline
+	printed  atomic.Bool        // a hook has read the original, and might send that instead
+	written  atomic.Int32       // how many attempts of a mark the server may have executed
 
 	// earlyPrints counts the prints before the first write and before the end of the command's context. Go-redis would not
 	// send a copy with a context that has ended.

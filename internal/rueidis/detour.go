@@ -30,7 +30,7 @@ func (c *commander) Detour() pool.Commander {
 func (d *detour) Idle() int { return 0 }
 
 // send implements [driver.Sender.Send].
-func (d *detour) send(call *driver.Call) (reply any, resent bool, err error) {
+func (d *detour) send(call *driver.ClientCall) (reply any, resent bool, err error) {
 	if !d.Spares.Take(&call.Context) {
 		return nil, false, pool.NotSent(context.Canceled)
 	}

@@ -103,7 +103,7 @@ func TestPartialAdapter(t *testing.T) {
 		if _, _, err := c.Do(t.Context(), 0, "INFO"); !errors.Is(err, pool.ErrUnsupported) {
 			t.Errorf("%s: INFO: got %v, want ErrUnsupported", name, err)
 		}
-		call := &driver.Call{Outgoing: driver.Outgoing{Args: []any{"EVAL", "return 0", int64(0)}}}
+		call := &driver.ClientCall{Outgoing: driver.Outgoing{Args: []any{"EVAL", "return 0", int64(0)}}}
 		if driver.Try(func() { c.attempt(t.Context(), c.client.Do, call) }) {
 			t.Errorf("%s: got no panic, want that of Eval", name)
 		}

@@ -15,7 +15,7 @@ const maxReadOnlyTries = 16
 
 // leaveReplica repeats a command that a replica has refused with the result r, until a connection leads to a master. The
 // program's other commands and subscriptions share the connections, so leaveReplica closes them only if that can help.
-func (c *commander) leaveReplica(ctx context.Context, call *driver.Call, r driver.Result) driver.Result {
+func (c *commander) leaveReplica(ctx context.Context, call *driver.ClientCall, r driver.Result) driver.Result {
 	if c.Paused() {
 		return r
 	}

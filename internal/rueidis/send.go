@@ -10,7 +10,7 @@ import (
 )
 
 // send implements [driver.Sender.Send].
-func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) {
+func (c *commander) send(call *driver.ClientCall) (reply any, resent bool, err error) {
 	if !call.Begin() {
 		return nil, false, context.Canceled
 	}
@@ -29,13 +29,13 @@ func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) 
 // even panics in a goroutine of its own.
 //
 // Nor is a command cancelled while it is awaited. The client would return it at once, although it stays on its way.
-func cancelLater(call *driver.Call, cancel context.CancelFunc) {
+func cancelLater(call *driver.ClientCall, cancel context.CancelFunc) {
 	connecting := driver.ConnectTime - time.Since(call.Began)
 	time.AfterFunc(max(connecting, call.Awaits), cancel)
 }
 
 // attempt passes a command to the method Do or DoBlocking of a [Client].
-func (c *commander) attempt(ctx context.Context, do func(context.Context, []any, bool) (any, error), call *driver.Call) (r driver.Result) {
+func (c *commander) attempt(ctx context.Context, do func(context.Context, []any, bool) (any, error), call *driver.ClientCall) (r driver.Result) {
 	defer recoverCrossSlot(&r.Err)
 	s := &sending{Context: ctx, command: &call.Outgoing}
 	r.Reply, r.Err = do(s, call.Args, false)

@@ -28,7 +28,7 @@ func (a *awaited) Value(key any) any {
 	switch key {
 	case awaitedKey{}:
 		return a
-	case parentKey: // a derived context can outlast the Call, and could then never unregister from the caller's context
+	case parentKey: // a derived context can outlast the CallContext, and could then never unregister from the caller's context
 		return nil
 	}
 	return a.Context.Value(key)

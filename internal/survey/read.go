@@ -31,7 +31,7 @@ func (r Reader) ask(ctx context.Context, n *node.Node, name string) (pool.Answer
 	}
 	r.Background.Begin()
 	defer r.Background.End()
-	q := request.Request{
+	q := request.Spec{
 		Request: pool.Request{Op: pool.Check, Name: name, Value: "read"},
 		Limits:  r.Limits,
 	}

@@ -22,7 +22,7 @@ type Traits struct {
 
 	// Each of the following fields is nil if the driver lacks the ability.
 
-	Starter Starter
+	Starter RequestStarter
 	Late    LateSender
 
 	// Obstacle returns why the client cannot connect at present, or nil. Some clients keep dialling for a while before they
@@ -38,8 +38,8 @@ type Traits struct {
 	PoolUse func() (time.Duration, bool)
 }
 
-// A Starter is a bounded pool that can send a request without waiting for its end: see [pool.Redis.Start].
-type Starter interface {
+// A RequestStarter is a bounded pool that can send a request without waiting for its end: see [pool.Redis.Start].
+type RequestStarter interface {
 	Start(ctx context.Context, req pool.Request, wait time.Duration) (a pool.Answer, finish func(context.Context) (pool.Answer, error))
 }
 

@@ -19,7 +19,7 @@ const replyWait = 3 * time.Second
 
 // send implements [driver.Sender.Send]. It calls Do, which is the only method that redsync calls. A wrapper might add a
 // key prefix in Do, and pass the other methods through.
-func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) {
+func (c *commander) send(call *driver.ClientCall) (reply any, resent bool, err error) {
 	conn, err := c.pool.GetContext(c.borrowing(call))
 	if err != nil {
 		return nil, false, notSent(err)
@@ -41,7 +41,7 @@ func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) 
 
 // borrowing returns the context in which a command asks the pool for a connection. A wrapper might read the deadline before
 // the command joins the pool's queue.
-func (c *commander) borrowing(call *driver.Call) context.Context {
+func (c *commander) borrowing(call *driver.ClientCall) context.Context {
 	if _, unwrapped := c.pool.(*redis.Pool); unwrapped {
 		return borrower{call}
 	}
@@ -50,7 +50,7 @@ func (c *commander) borrowing(call *driver.Call) context.Context {
 
 // A borrower is the context of a command in a *redis.Pool. The pool passes it on to TestOnBorrowContext and DialContext. If
 // the queue limit cancelled such a test, the pool would close all its idle connections.
-type borrower struct{ call *driver.Call }
+type borrower struct{ call *driver.ClientCall }
 
 // Deadline implements [context.Context]. The pool's queue never reads the deadline, but each command and each dial does.
 func (b borrower) Deadline() (time.Time, bool) {

@@ -11,10 +11,10 @@ import (
 	"github.com/redlatch/redlatch/internal/stack"
 )
 
-// Forever is the longest duration for [Call.WaitFor].
+// Forever is the longest duration for [Goroutine.WaitFor].
 const Forever time.Duration = math.MaxInt64
 
-// A Task is the work of a [Call].
+// A Task is the work of a [Goroutine].
 type Task interface {
 	Run()
 
@@ -22,16 +22,16 @@ type Task interface {
 	Late()
 }
 
-// A Call runs a Task in a separate goroutine. It is [Run] in separate steps, for a caller that embeds it to save
-// allocations. The zero value is ready for one call of Start. One goroutine at a time may use a Call.
-type Call struct {
+// A Goroutine runs a Task in a separate goroutine. It is [Run] in separate steps, for a caller that embeds it to save
+// allocations. The zero value is ready for one call of Start. One goroutine at a time may use a Goroutine.
+type Goroutine struct {
 	task   Task
 	state  atomic.Int32
 	bell   *bell // rings once when the task has returned
 	waited bool  // the timer of an earlier wait may still ring the bell
 }
 
-// The states of a Call.
+// The states of a Goroutine.
 const (
 	running int32 = iota
 	returned
@@ -39,12 +39,12 @@ const (
 )
 
 // Start starts the task at the time now.
-func (c *Call) Start(now time.Time, task Task) {
+func (c *Goroutine) Start(now time.Time, task Task) {
 	c.task, c.bell = task, takeBell(now)
 	go c.run()
 }
 
-func (c *Call) run() {
+func (c *Goroutine) run() {
 	stack.Reserve()
 	c.task.Run()
 	if c.state.CompareAndSwap(running, returned) {
@@ -56,7 +56,7 @@ func (c *Call) run() {
 
 // WaitFor waits until the task has returned, ctx is done, or the duration d has passed. It reports whether the task has
 // returned. Any wait but the first can end early.
-func (c *Call) WaitFor(ctx context.Context, d time.Duration) bool {
+func (c *Goroutine) WaitFor(ctx context.Context, d time.Duration) bool {
 	if c.waited && c.Returned() {
 		return true
 	}
@@ -79,14 +79,14 @@ func (c *Call) WaitFor(ctx context.Context, d time.Duration) bool {
 }
 
 // Await waits until the task has returned, or the duration d has passed.
-func (c *Call) Await(d time.Duration) {
+func (c *Goroutine) Await(d time.Duration) {
 	for end := time.Now().Add(d); d > 0 && !c.WaitFor(context.Background(), d); {
 		d = time.Until(end)
 	}
 }
 
 // Abandon records that the caller has stopped waiting. It returns false if the task has already returned.
-func (c *Call) Abandon() bool { return c.state.CompareAndSwap(running, abandoned) }
+func (c *Goroutine) Abandon() bool { return c.state.CompareAndSwap(running, abandoned) }
 
 // Returned reports whether the task has returned.
-func (c *Call) Returned() bool { return c.state.Load() == returned }
+func (c *Goroutine) Returned() bool { return c.state.Load() == returned }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A bell wakes the goroutine that waits for a [Call]. Bells are reused, because a new channel and a new timer are a
+// A bell wakes the goroutine that waits for a [Goroutine]. Bells are reused, because a new channel and a new timer are a
 // large part of the cost of a call.
 type bell struct {
 	rung     chan struct{} // has room for one signal

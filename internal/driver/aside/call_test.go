@@ -22,7 +22,7 @@ func TestBellRingsOnlyForItsCall(t *testing.T) {
 	for range 4 {
 		callers.Go(func() {
 			for i := range 300 {
-				var first, second Call
+				var first, second Goroutine
 				done, open := make(gated), make(gated)
 				first.Start(time.Now(), done)
 				go close(done)
@@ -43,7 +43,7 @@ func TestBellRingsOnlyForItsCall(t *testing.T) {
 // The runtime would end the program if a bubble used the timer of a call outside it.
 func TestBellsStayOutOfBubbles(t *testing.T) {
 	call := func(t *testing.T, d time.Duration, task gated) bool {
-		var c Call
+		var c Goroutine
 		c.Start(time.Now(), task)
 		return c.WaitFor(t.Context(), d)
 	}

@@ -20,7 +20,7 @@ func Run[T any](ctx context.Context, call func() (T, error), late func(T)) (T, e
 
 // A function is the Task of [Run].
 type function[T any] struct {
-	Call
+	Goroutine
 	call  func() (T, error)
 	late  func(T)
 	value T

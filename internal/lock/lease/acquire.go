@@ -14,8 +14,8 @@ import (
 // A Try describes one request for the lock.
 type Try struct {
 	Explain bool          // the answers contain the value of the holder
-	Decides bool          // see [request.Request.Decides]
-	Resumes bool          // see [request.Request.Resumes]
+	Decides bool          // see [request.Spec.Decides]
+	Resumes bool          // see [request.Spec.Resumes]
 	Spent   time.Duration // how much of its quorum timeout the call has used up
 	Left    time.Duration // how long the call keeps trying
 }
@@ -79,7 +79,7 @@ func (k *Lock) TakeOver(ctx context.Context, value string) (*Lease, Outcome) {
 
 // undoTakeOver releases the keys of a minority after the takeover q has found the lock lost. If the lock was released
 // between the two steps of q, the second step has set a key again.
-func (l *Lease) undoTakeOver(ctx context.Context, q *request.Request, o *Outcome) {
+func (l *Lease) undoTakeOver(ctx context.Context, q *request.Spec, o *Outcome) {
 	hasMinority := len(l.lock.Nodes.All) > 1
 	if hasMinority && q.Adopts() && !l.recurs() { // a key with a recurring value can belong to the next holder
 		l.Leave(ctx, o, false)

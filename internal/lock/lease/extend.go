@@ -65,7 +65,7 @@ func (l *Lease) extensible(start time.Time, by Arbiter) (machine.Deadline, *Fail
 	defer l.mu.Unlock()
 	keyExpired := !l.until.IsZero() && start.Sub(l.answered) > l.lock.keyExpiry()
 	switch {
-	case l.state != held:
+	case l.stage != held:
 		return l.until, &Failure{Reason: NotHeld}
 	case l.tooLate(start, by), keyExpired && l.recurs(): // a key with a recurring value would then be that of another holder
 		return l.until, &Failure{Reason: Lost, Detail: Expired}
@@ -88,9 +88,9 @@ func (l *Lease) prolong(start time.Time, until machine.Deadline, by Arbiter) *Fa
 	defer l.mu.Unlock()
 	now := l.now() // read after the last answer
 	switch {
-	case l.state == released && by == ByServers: // the extension has reached the nodes before the release
+	case l.stage == released && by == ByServers: // the extension has reached the nodes before the release
 		return nil
-	case l.state != held:
+	case l.stage != held:
 		return &Failure{Reason: Released}
 	case l.tooLate(now, by), until.Passed(now):
 		return &Failure{Reason: ExtendedLate}

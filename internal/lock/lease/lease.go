@@ -41,7 +41,7 @@ type Lease struct {
 
 	// mu guards the fields below.
 	mu    sync.Mutex
-	state state
+	stage stage
 
 	// forfeited means that a request has released or restored the key after the validity had ended. A release can still
 	// delete the key, and a restored key hides another client's turn, so no later extension counts.
@@ -61,7 +61,7 @@ func (l *Lease) Acquire(ctx context.Context, t Try) Outcome {
 }
 
 // ask sends q, and holds the lock if a quorum grants it in time.
-func (l *Lease) ask(ctx context.Context, q *request.Request) (o Outcome) {
+func (l *Lease) ask(ctx context.Context, q *request.Spec) (o Outcome) {
 	k := l.lock
 	start := l.now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
 	until := k.validUntil(start)
@@ -100,7 +100,7 @@ func (l *Lease) ask(ctx context.Context, q *request.Request) (o Outcome) {
 func (l *Lease) hold(start, answered time.Time, until machine.Deadline) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.state = held
+	l.stage = held
 	l.since = start
 	l.until = until
 	l.acquired = answered
@@ -108,12 +108,12 @@ func (l *Lease) hold(start, answered time.Time, until machine.Deadline) {
 }
 
 // validUntil returns the time until which a lock is valid if its request was sent at the given time.
-func (s *Settings) validUntil(start time.Time) machine.Deadline {
+func (s *Terms) validUntil(start time.Time) machine.Deadline {
 	return machine.NewDeadline(start.Add(s.Validity()))
 }
 
 // Validity returns how long a lock is valid: its expiry, minus an allowance for clock drift (S7).
-func (s *Settings) Validity() time.Duration {
+func (s *Terms) Validity() time.Duration {
 	expiry := s.Expiry.Truncate(time.Millisecond) // nodes count in whole milliseconds
 	valid := expiry - time.Duration(float64(expiry)*s.DriftFactor)
 	if valid > expiryPrecision && s.subtractsPrecision() {

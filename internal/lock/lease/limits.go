@@ -14,7 +14,7 @@ const maxReach = 500 * time.Millisecond
 
 // Limits returns the limits of a request whose answer is useful for the given time. A node timeout that the user has set
 // is a hard limit.
-func (s *Settings) Limits(useful time.Duration) request.Limits {
+func (s *Terms) Limits(useful time.Duration) request.Limits {
 	timeout := s.Timeout()
 	if s.NodeTimeout > 0 || s.timeoutShare() > 0 {
 		return request.HardLimit(timeout)
@@ -22,8 +22,8 @@ func (s *Settings) Limits(useful time.Duration) request.Limits {
 	return request.Limits{Timeout: timeout, QuorumTimeout: max(useful.Truncate(time.Millisecond), timeout)}
 }
 
-// TryLimits is like Limits, for the requests that have [Settings.TryTimeout].
-func (s *Settings) TryLimits(useful time.Duration) request.Limits {
+// TryLimits is like Limits, for the requests that have [Terms.TryTimeout].
+func (s *Terms) TryLimits(useful time.Duration) request.Limits {
 	timeout := s.TryTimeout()
 	if s.limitsTries() {
 		return request.HardLimit(timeout)
@@ -31,7 +31,7 @@ func (s *Settings) TryLimits(useful time.Duration) request.Limits {
 	return s.Limits(max(useful, timeout)).WithTimeout(timeout)
 }
 
-// WhileValid is like [Settings.Limits], but the request also ends with the validity of l.
+// WhileValid is like [Terms.Limits], but the request also ends with the validity of l.
 func (l *Lease) WhileValid(useful time.Duration) request.Limits {
 	return l.lock.Limits(l.withinValidity(useful))
 }
@@ -79,7 +79,7 @@ func (k *Lock) freshFor() time.Duration {
 }
 
 // prefersRetry reports whether a call declines the grant that q has received after the given time.
-func (k *Lock) prefersRetry(q *request.Request, elapsed time.Duration) bool {
+func (k *Lock) prefersRetry(q *request.Spec, elapsed time.Duration) bool {
 	return q.Retries && min(elapsed, q.QuorumTimeout) > k.freshFor()
 }
 

@@ -12,7 +12,7 @@ import (
 // A Lock creates the leases of one client for one name. It is safe for concurrent use. The exported fields do not change
 // while a call runs.
 type Lock struct {
-	*Settings
+	*Terms
 	Key      string
 	Nodes    *round.Nodes
 	Observer Observer
@@ -55,7 +55,7 @@ func (k *Lock) New(permit int) (*Lease, *Failure) {
 func (k *Lock) Inherit(value string) *Lease {
 	l := k.lease(value, k.Nodes.NewLanes(false))
 	l.inherited = true
-	l.state = held
+	l.stage = held
 	return l
 }
 

@@ -9,13 +9,13 @@ import (
 )
 
 // This file contains the decisions in which the drop-in replacement for redsync, or a deprecated option, differs from
-// the default. The algorithm asks these methods, and does not read the field Settings.Redsync.
+// the default. The algorithm asks these methods, and does not read the field Terms.Redsync.
 
 // OldTries is the default number of tries in release 0.1.0.
 const OldTries = 32
 
 // Tries returns how many times a call with the given maximum wait may try to acquire the lock.
-func (s *Settings) Tries(maxWait time.Duration) int {
+func (s *Terms) Tries(maxWait time.Duration) int {
 	switch {
 	case maxWait == 0:
 		return 1
@@ -28,7 +28,7 @@ func (s *Settings) Tries(maxWait time.Duration) int {
 }
 
 // RetryDelay returns how long to wait before a failed request is repeated.
-func (s *Settings) RetryDelay(tries int) time.Duration {
+func (s *Terms) RetryDelay(tries int) time.Duration {
 	if s.HasCustomDelays() {
 		return s.Redsync.Delay(tries)
 	}
@@ -39,7 +39,7 @@ func (s *Settings) RetryDelay(tries int) time.Duration {
 const longestInterval = math.MaxInt64 / 2
 
 // WaitingDelay returns how long a call that waits for the lock pauses before its next try.
-func (s *Settings) WaitingDelay(tries int) time.Duration {
+func (s *Terms) WaitingDelay(tries int) time.Duration {
 	if s.HasCustomDelays() || !s.Polling.Enabled {
 		return s.RetryDelay(tries)
 	}
@@ -50,30 +50,30 @@ func (s *Settings) WaitingDelay(tries int) time.Duration {
 
 // OnlyPolls reports whether a call stays out of all wait queues. A value that other clients may use cannot identify a client
 // in a queue.
-func (s *Settings) OnlyPolls() bool { return s.Polling.Enabled || s.ReusesValues() }
+func (s *Terms) OnlyPolls() bool { return s.Polling.Enabled || s.ReusesValues() }
 
 // HasCustomDelays reports whether the user has set the delays between tries.
-func (s *Settings) HasCustomDelays() bool { return s.Redsync.Delay != nil }
+func (s *Terms) HasCustomDelays() bool { return s.Redsync.Delay != nil }
 
 // CountsTries reports whether the user has set the number of tries or their delays.
-func (s *Settings) CountsTries() bool {
+func (s *Terms) CountsTries() bool {
 	return s.Redsync.Tries > 0 || s.HasCustomDelays() || s.ReusesValues()
 }
 
 // ResolvesSplitVotes reports whether a call with a single try may ask again after a split vote.
-func (s *Settings) ResolvesSplitVotes() bool { return s.Redsync.Tries == 0 || s.Deprecated.Tries }
+func (s *Terms) ResolvesSplitVotes() bool { return s.Redsync.Tries == 0 || s.Deprecated.Tries }
 
 // IsDropIn reports whether the settings belong to a mutex of package redsync.
-func (s *Settings) IsDropIn() bool { return s.Redsync.Shares }
+func (s *Terms) IsDropIn() bool { return s.Redsync.Shares }
 
 // YieldsToPollers reports whether calls leave a busy lock free from time to time, for clients that only poll.
-func (s *Settings) YieldsToPollers() bool { return s.Redsync.Shares }
+func (s *Terms) YieldsToPollers() bool { return s.Redsync.Shares }
 
 // GeneratesValues reports whether the user has set a function that generates the values.
-func (s *Settings) GeneratesValues() bool { return s.Redsync.Generate != nil }
+func (s *Terms) GeneratesValues() bool { return s.Redsync.Generate != nil }
 
 // NewValue returns the value for a new attempt to acquire the lock.
-func (s *Settings) NewValue() (string, *Failure) {
+func (s *Terms) NewValue() (string, *Failure) {
 	if !s.GeneratesValues() {
 		return s.Values.Next(), nil
 	}
@@ -88,24 +88,24 @@ func (s *Settings) NewValue() (string, *Failure) {
 }
 
 // ReusesValues reports whether all tries of a call have the same value, which other clients might use as well.
-func (s *Settings) ReusesValues() bool { return s.Redsync.OneValue }
+func (s *Terms) ReusesValues() bool { return s.Redsync.OneValue }
 
 // valuesRecur reports whether a later try or a later lock might have the same value, such as the name of a worker.
-func (s *Settings) valuesRecur() bool {
+func (s *Terms) valuesRecur() bool {
 	return s.ReusesValues() || s.GeneratesValues() && !s.Redsync.UniqueValues
 }
 
 // CountsRestoredKeys reports whether a node that has lost the key can still vote for an extension.
-func (s *Settings) CountsRestoredKeys() bool { return s.Redsync.SetNXOnExtend }
+func (s *Terms) CountsRestoredKeys() bool { return s.Redsync.SetNXOnExtend }
 
 // outwaitsValidity reports whether a call keeps waiting for the nodes after the lock's validity has ended.
-func (s *Settings) outwaitsValidity() bool { return s.Redsync.OutwaitsValidity }
+func (s *Terms) outwaitsValidity() bool { return s.Redsync.OutwaitsValidity }
 
 // FailsFast reports whether the user prefers a prompt return to a release on every node.
-func (s *Settings) FailsFast() bool { return s.Redsync.FailFast }
+func (s *Terms) FailsFast() bool { return s.Redsync.FailFast }
 
 // firstNode returns which of the given number of nodes receives a request first.
-func (s *Settings) firstNode(nodes int) int {
+func (s *Terms) firstNode(nodes int) int {
 	if !s.Redsync.Shuffle {
 		return 0
 	}
@@ -114,7 +114,7 @@ func (s *Settings) firstNode(nodes int) int {
 
 // timeoutShare returns the hard limit of every request as a fraction of the expiry, or 0. Only the deprecated option of the
 // native API sets such a limit.
-func (s *Settings) timeoutShare() float64 {
+func (s *Terms) timeoutShare() float64 {
 	if !s.Deprecated.Factor {
 		return 0
 	}
@@ -125,13 +125,13 @@ func (s *Settings) timeoutShare() float64 {
 const usualTimeoutFactor = 0.05
 
 // limitsTries reports whether the user's timeout factor is a hard limit for each try.
-func (s *Settings) limitsTries() bool {
+func (s *Terms) limitsTries() bool {
 	return s.Redsync.TimeoutFactor > 0 && s.Redsync.TimeoutFactor < usualTimeoutFactor
 }
 
 // TryTimeout returns the node timeout of a try and of its cleanup. As in redsync, the timeout factor of the drop-in
 // applies only to these requests.
-func (s *Settings) TryTimeout() time.Duration {
+func (s *Terms) TryTimeout() time.Duration {
 	switch factor := s.Redsync.TimeoutFactor; {
 	case s.NodeTimeout > 0:
 	case s.limitsTries():
@@ -147,7 +147,7 @@ const maxDropInQuorumTimeout = 30 * time.Second
 
 // LongestWait returns how long a call waits for a node that its quorum needs. Redsync waits for as long as its client does,
 // so the drop-in waits for as long as the key can exist.
-func (s *Settings) LongestWait() time.Duration {
+func (s *Terms) LongestWait() time.Duration {
 	if s.outwaitsValidity() {
 		return min(max(s.keyExpiry(), node.UsualQuorumTimeout), maxDropInQuorumTimeout)
 	}
@@ -159,7 +159,7 @@ const blockedFor = 10 * time.Second
 
 // ExtraWait returns how long the tries of a call may fail before their time limits shrink. Tries with one value wait
 // behind each other, so they must outlast the client's timeouts, as they do in redsync.
-func (s *Settings) ExtraWait() time.Duration {
+func (s *Terms) ExtraWait() time.Duration {
 	if s.ReusesValues() {
 		return blockedFor
 	}
@@ -167,10 +167,10 @@ func (s *Settings) ExtraWait() time.Duration {
 }
 
 // subtractsPrecision reports whether the validity of a lock ends earlier by the duration expiryPrecision.
-func (s *Settings) subtractsPrecision() bool { return !s.Redsync.WholeValidity }
+func (s *Terms) subtractsPrecision() bool { return !s.Redsync.WholeValidity }
 
 // AllowsReservedNames reports whether a lock may have the name of a helper key.
-func (s *Settings) AllowsReservedNames() bool { return s.Redsync.AnyName }
+func (s *Terms) AllowsReservedNames() bool { return s.Redsync.AnyName }
 
 // ForeignProblem returns the error of an invalid option of redsync, or nil.
-func (s *Settings) ForeignProblem() error { return s.Redsync.Err }
+func (s *Terms) ForeignProblem() error { return s.Redsync.Err }

@@ -28,9 +28,9 @@ const (
 	expiryPrecision = 2 * time.Millisecond
 )
 
-// Settings contains the options of a lock. They do not change while a call or a renewal runs. Between two calls, a program
+// Terms contains the options of a lock. They do not change while a call or a renewal runs. Between two calls, a program
 // can apply a further option, as it can with redsync.
-type Settings struct {
+type Terms struct {
 	Permits     int
 	Expiry      time.Duration
 	NodeTimeout time.Duration // 0: derived from the expiry
@@ -59,7 +59,7 @@ type Polling struct {
 type OldOptions struct{ Tries, Delay, Factor, Generate bool }
 
 // Timeout returns the node timeout: how long a call waits for a node that the quorum can do without.
-func (s *Settings) Timeout() time.Duration {
+func (s *Terms) Timeout() time.Duration {
 	switch {
 	case s.NodeTimeout > 0:
 		return s.NodeTimeout
@@ -71,7 +71,7 @@ func (s *Settings) Timeout() time.Duration {
 }
 
 // ofExpiry returns a fraction of the expiry as a timeout.
-func (s *Settings) ofExpiry(fraction float64) time.Duration {
+func (s *Terms) ofExpiry(fraction float64) time.Duration {
 	timeout := float64(s.keyExpiry()) * fraction
 	if timeout >= math.MaxInt64 { // the timeout would exceed the greatest Duration
 		return s.keyExpiry()
@@ -80,7 +80,7 @@ func (s *Settings) ofExpiry(fraction float64) time.Duration {
 }
 
 // keyExpiry returns the expiry, or the default if the expiry is invalid. Unlock must work even with an invalid expiry.
-func (s *Settings) keyExpiry() time.Duration {
+func (s *Terms) keyExpiry() time.Duration {
 	if s.Expiry < time.Millisecond {
 		return DefaultExpiry
 	}

@@ -10,11 +10,11 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A state is a stage in the life of a Lease. It only rises.
-type state uint8
+// A stage is a stage in the life of a Lease. It only rises.
+type stage uint8
 
 const (
-	trying   state = iota // no quorum has granted the lock
+	trying   stage = iota // no quorum has granted the lock
 	held                  // the lock is acquired, although its validity may have ended
 	dropped               // the lock is known to be lost
 	released              // a release has begun
@@ -22,8 +22,8 @@ const (
 
 var _ round.Owner = (*Lease)(nil)
 
-// Settings returns the settings of the lock.
-func (l *Lease) Settings() *Settings { return l.lock.Settings }
+// Terms returns the settings of the lock.
+func (l *Lease) Terms() *Terms { return l.lock.Terms }
 
 // Value returns the value of the lock's key.
 func (l *Lease) Value() string { return l.claim.Value }
@@ -62,21 +62,21 @@ func (l *Lease) Since() time.Time {
 func (l *Lease) Ended() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.state == released
+	return l.stage == released
 }
 
 // Over reports whether the lock was dropped, or a release has begun.
 func (l *Lease) Over() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.state > held
+	return l.stage > held
 }
 
 // Holds implements [round.Owner].
 func (l *Lease) Holds() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.state == held && !l.expired(l.now())
+	return l.stage == held && !l.expired(l.now())
 }
 
 // ForfeitIfExpired implements [round.Owner].
@@ -84,7 +84,7 @@ func (l *Lease) ForfeitIfExpired() (holds bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.forfeited = l.forfeited || l.expired(l.now())
-	return l.state == held && !l.forfeited
+	return l.stage == held && !l.forfeited
 }
 
 // Valid implements [round.Owner].
@@ -99,7 +99,7 @@ func (l *Lease) Observe(ctx context.Context, i int, op pool.Op, err error) {
 func (l *Lease) Drop() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.state = max(l.state, dropped)
+	l.stage = max(l.stage, dropped)
 	l.topUp.Stop()
 }
 
@@ -108,8 +108,8 @@ func (l *Lease) Drop() {
 func (l *Lease) End() (repeated bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	repeated = l.state == released
-	l.state = released
+	repeated = l.stage == released
+	l.stage = released
 	l.topUp.Stop()
 	return repeated
 }
@@ -118,7 +118,7 @@ func (l *Lease) End() (repeated bool) {
 func (l *Lease) Forfeit() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.state != held || !l.expired(l.now()) {
+	if l.stage != held || !l.expired(l.now()) {
 		return false
 	}
 	l.forfeited = true

@@ -15,7 +15,7 @@ func (l *Lease) startTopUp(won *round.Round, start time.Time) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.state != held || start.Before(l.since) { // a release or a later extension has overtaken the round
+	if l.stage != held || start.Before(l.since) { // a release or a later extension has overtaken the round
 		return
 	}
 	l.topUp.Stop()

@@ -41,7 +41,7 @@ type Receipt struct {
 }
 
 // Owed returns the debt to a node that has not received the release q.
-func (l Ledger) Owed(q *request.Request) Debt {
+func (l Ledger) Owed(q *request.Spec) Debt {
 	switch {
 	case l.key == looming:
 		return Debt{times: thrice, several: q.Reused}
@@ -56,14 +56,14 @@ func (l Ledger) Owed(q *request.Request) Debt {
 }
 
 // OwedAfter returns the debt to a node that has received the release q for the first time.
-func (l Ledger) OwedAfter(q *request.Request, r Receipt) Debt {
+func (l Ledger) OwedAfter(q *request.Spec, r Receipt) Debt {
 	d := l.Owed(q)
 	d.several = d.several || l.entry || r.Early
 	return d.After(q, r)
 }
 
 // After returns what is left of d after the node has received the release q.
-func (d Debt) After(q *request.Request, r Receipt) Debt {
+func (d Debt) After(q *request.Spec, r Receipt) Debt {
 	deleted := r.State == pool.Yes && q.Permits == nil // the queue of permits does not tell whether it had an entry
 	switch {
 	case r.Err != nil: // the server may be loading, busy, or not yet a master
@@ -103,4 +103,4 @@ func (d Debt) again(times confirmations, delay time.Duration) Debt {
 }
 
 // soon returns how long an acquire that the release q has overtaken needs to arrive.
-func soon(q *request.Request) time.Duration { return min(reordered, q.Limits.Timeout) }
+func soon(q *request.Spec) time.Duration { return min(reordered, q.Limits.Timeout) }

@@ -51,7 +51,7 @@ func OfStray(anew bool) Ledger {
 }
 
 // Asking returns the ledger while req is under way.
-func (l Ledger) Asking(req *request.Request) Ledger {
+func (l Ledger) Asking(req *request.Spec) Ledger {
 	l.key = looming
 	l.undone = false
 	l.entry = l.entry || req.Joins()
@@ -59,7 +59,7 @@ func (l Ledger) Asking(req *request.Request) Ledger {
 }
 
 // After returns the ledger once req has ended with the given result. The receiver is the ledger before req.
-func (l Ledger) After(req *request.Request, a pool.Answer, err error) Ledger {
+func (l Ledger) After(req *request.Spec, a pool.Answer, err error) Ledger {
 	switch {
 	case request.NoEffect(err):
 		return l
@@ -74,7 +74,7 @@ func (l Ledger) After(req *request.Request, a pool.Answer, err error) Ledger {
 }
 
 // answered implements After for a request that the node has served.
-func (l Ledger) answered(req *request.Request, a pool.Answer) Ledger {
+func (l Ledger) answered(req *request.Spec, a pool.Answer) Ledger {
 	inOrder := l.key != looming && !a.Resent
 	queued := a.Place != 0 || a.Permits != nil
 	l.granted = a.State == pool.Yes && req.Op == pool.Acquire
@@ -116,7 +116,7 @@ func (l Ledger) InDoubt() bool { return l.inDoubt }
 
 // AfterUndoing returns the ledger once the client has returned the release q, which follows a failed try with a recurring
 // value, and leaves the given debt.
-func (l Ledger) AfterUndoing(q *request.Request, rest Debt) Ledger {
+func (l Ledger) AfterUndoing(q *request.Spec, rest Debt) Ledger {
 	l.undone = q.Again // otherwise the value stays in the wait queue
 	if rest.Paid() {   // from now on, a key with the value might belong to another call
 		l.key = absent

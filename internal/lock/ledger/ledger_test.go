@@ -18,7 +18,7 @@ var (
 
 func TestDebtAfterRepeatedRelease(t *testing.T) {
 	const timeout = 400 * time.Millisecond
-	q := &request.Request{Limits: request.HardLimit(timeout)}
+	q := &request.Spec{Limits: request.HardLimit(timeout)}
 	other := &Receipt{Answer: pool.Answer{State: pool.Other}}
 	early := &Receipt{Answer: notFound.Answer, Early: true}
 	for name, test := range map[string]struct {
@@ -42,7 +42,7 @@ func TestDebtAfterRepeatedRelease(t *testing.T) {
 }
 
 func TestOwed(t *testing.T) {
-	leave := request.Request{Request: pool.Request{Again: true}, Limits: request.HardLimit(time.Second)}
+	leave := request.Spec{Request: pool.Request{Again: true}, Limits: request.HardLimit(time.Second)}
 	stay, final, reused := leave, leave, leave
 	stay.Again, final.Final, reused.Reused = false, true, true
 	none, one, three := Debt{}, Debt{times: once}, Debt{times: thrice}
@@ -50,7 +50,7 @@ func TestOwed(t *testing.T) {
 	var unsent *Receipt
 	for name, test := range map[string]struct {
 		ledger  Ledger
-		release request.Request
+		release request.Spec
 		receipt *Receipt
 		want    Debt
 	}{
@@ -109,7 +109,7 @@ func TestLedgerAfterRequest(t *testing.T) {
 		"granted after loss": {Ledger{key: looming, entry: true}, wait, yes, nil, Ledger{key: looming, entry: true, granted: true}},
 		"waits for a permit": {empty, permit, pool.Answer{State: pool.Yes, Permits: new(pool.PermitAnswer)}, nil, queued},
 	} {
-		if got := test.before.After(&request.Request{Request: test.request}, test.answer, test.err); got != test.want {
+		if got := test.before.After(&request.Spec{Request: test.request}, test.answer, test.err); got != test.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
 		}
 	}

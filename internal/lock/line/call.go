@@ -35,14 +35,14 @@ type call struct {
 func (l *Line) newCall(lock *lease.Lock) *call { return &call{line: l, lock: lock} }
 
 // Try acquires the lock without waiting for a holder. If last is true, the caller makes no further try.
-func (l *Line) Try(ctx context.Context, lock *lease.Lock, last bool) Result {
+func (l *Line) Try(ctx context.Context, lock *lease.Lock, last bool) AcquireResult {
 	c := l.newCall(lock)
 	_, failure := c.tryNow(ctx, last)
 	return c.result(failure)
 }
 
 // waitForLock waits for a plain lock. The last argument is the outcome of an earlier try with c.lease, or nil.
-func (c *call) waitForLock(ctx context.Context, limits Limits, first *lease.Outcome) Result {
+func (c *call) waitForLock(ctx context.Context, limits Budget, first *lease.Outcome) AcquireResult {
 	c.spent = min(limits.Spent, c.lock.LongestWait())
 	var elapsed time.Duration
 	if first != nil {
@@ -54,21 +54,21 @@ func (c *call) waitForLock(ctx context.Context, limits Limits, first *lease.Outc
 	if limits.Tries == math.MaxInt {
 		c.lastTry = c.end
 	}
-	s := c.settings(limits)
+	s := c.lockRules(limits)
 	if c.lock.OnlyPolls() || first == nil && c.line.pollsFor(&s) {
 		return c.result(c.poll(ctx, s))
 	}
 	return c.result(c.queueUp(ctx, s, first))
 }
 
-// settings returns how the call waits for a plain lock.
-func (c *call) settings(limits Limits) Settings {
+// lockRules returns how the call waits for a plain lock.
+func (c *call) lockRules(limits Budget) waitRules {
 	k := c.lock
 	readers := 0
 	if k.Shared {
 		readers = min(maxReaderSeats, limits.Askers)
 	}
-	return Settings{
+	return waitRules{
 		Name:            k.Key,
 		Span:            c.span,
 		Tries:           limits.Tries,
@@ -80,14 +80,14 @@ func (c *call) settings(limits Limits) Settings {
 	}
 }
 
-// permitSettings returns how the call waits for a permit.
-func (c *call) permitSettings(limits Limits) Settings {
+// permitRules returns how the call waits for a permit.
+func (c *call) permitRules(limits Budget) waitRules {
 	k := c.lock
 	maxWait := limits.MaxWait
 	if limits.Tries == 1 {
 		maxWait = 0
 	}
-	return Settings{
+	return waitRules{
 		Name:    k.Key,
 		Span:    c.span,
 		Tries:   limits.Tries,
@@ -97,13 +97,13 @@ func (c *call) permitSettings(limits Limits) Settings {
 	}
 }
 
-// result returns the Result of a call that has ended with the given failure, or with the lock.
-func (c *call) result(failure *lease.Failure) Result {
+// result returns the result of a call that has ended with the given failure, or with the lock.
+func (c *call) result(failure *lease.Failure) AcquireResult {
 	if failure != nil {
-		return Result{Failure: failure, Waited: c.waited}
+		return AcquireResult{Failure: failure, Waited: c.waited}
 	}
 	c.span.watch()
-	return Result{HeldLock: HeldLock{Lease: c.lease, Ticket: c.winner, span: &c.span}, Waited: c.waited}
+	return AcquireResult{HeldLock: HeldLock{Lease: c.lease, Ticket: c.winner, span: &c.span}, Waited: c.waited}
 }
 
 // newLease sets the lease for the next try.

@@ -23,7 +23,7 @@ import (
 // A Line manages all goroutines that are waiting to acquire a lock through the same Locker.
 type Line struct {
 	nodes         *round.Nodes
-	clients       []*Client // one for each node
+	clients       []*Shared // one for each node
 	closed        <-chan struct{}
 	queue         processQueue
 	subscriptions subscriptions
@@ -32,8 +32,8 @@ type Line struct {
 	offersSeparately atomic.Bool // the latest release of a permit has needed a separate offer
 }
 
-// A Client contains what the Lines over one Redis client share. The zero value is ready for use.
-type Client struct {
+// Shared contains what the Lines over one Redis client share. The zero value is ready for use.
+type Shared struct {
 	subscriber subscriber
 
 	// These fields belong to the Lockers whose first node has this client.
@@ -44,7 +44,7 @@ type Client struct {
 
 // New returns a Line for a Locker that uses the given nodes and their clients. When the caller closes the given channel, all waiting
 // calls return an error.
-func New(nodes *round.Nodes, clients []*Client, closed <-chan struct{}) *Line {
+func New(nodes *round.Nodes, clients []*Shared, closed <-chan struct{}) *Line {
 	l := &Line{
 		nodes: nodes, clients: clients, closed: closed,
 		queue:         processQueue{scopes: nodes.Scopes},
@@ -56,8 +56,8 @@ func New(nodes *round.Nodes, clients []*Client, closed <-chan struct{}) *Line {
 	return l
 }
 
-// Limits tells how long a call tries to acquire a lock.
-type Limits struct {
+// Budget tells how long a call tries to acquire a lock.
+type Budget struct {
 	Tries   int
 	MaxWait time.Duration
 	Spent   time.Duration // how long the call has just waited for nodes that have failed
@@ -65,7 +65,7 @@ type Limits struct {
 }
 
 // Resumes reports whether the call begins to wait after a try that has reached no quorum.
-func (l Limits) Resumes() bool { return l.Spent > 0 && l.Tries > 1 }
+func (l Budget) Resumes() bool { return l.Spent > 0 && l.Tries > 1 }
 
 // A HeldLock is an acquired lock, with all that [Line.Release] needs.
 type HeldLock struct {
@@ -75,8 +75,8 @@ type HeldLock struct {
 	span *Span // may be nil if the call has not waited
 }
 
-// A Result is the end of a call. It has either a HeldLock or a Failure.
-type Result struct {
+// An AcquireResult is the end of a call. It has either a HeldLock or a Failure.
+type AcquireResult struct {
 	HeldLock
 	Failure *lease.Failure
 	Waited  bool
@@ -84,12 +84,12 @@ type Result struct {
 
 // Acquire blocks until the lock is acquired, a limit is reached, ctx has ended, or the Locker is closed. A lock with
 // permits has one try, or any number of them.
-func (l *Line) Acquire(ctx context.Context, lock *lease.Lock, limits Limits) Result {
+func (l *Line) Acquire(ctx context.Context, lock *lease.Lock, limits Budget) AcquireResult {
 	switch {
 	case lock.Permits > 1:
 		c := l.newCall(lock)
 		c.span = l.spanOf(ctx, lock.Key, 0)
-		return c.result(c.waitForPermit(ctx, c.permitSettings(limits)))
+		return c.result(c.waitForPermit(ctx, c.permitRules(limits)))
 	case limits.Tries == 1 && lock.ResolvesSplitVotes():
 		return l.Try(ctx, lock, true)
 	case limits.Resumes(), limits.Tries > 1 && l.skipsFirstTry(lock):
@@ -99,10 +99,10 @@ func (l *Line) Acquire(ctx context.Context, lock *lease.Lock, limits Limits) Res
 }
 
 // tryFirst implements Acquire for a lock that is probably free. It begins with a plain SET NX.
-func (l *Line) tryFirst(ctx context.Context, lock *lease.Lock, limits Limits) Result {
+func (l *Line) tryFirst(ctx context.Context, lock *lease.Lock, limits Budget) AcquireResult {
 	first, failure := lock.New(0)
 	if failure != nil {
-		return Result{Failure: failure}
+		return AcquireResult{Failure: failure}
 	}
 	last := limits.Tries == 1
 	try := lease.Try{Explain: lock.Shared, Decides: last} // a reader runs a script in any case
@@ -113,9 +113,9 @@ func (l *Line) tryFirst(ctx context.Context, lock *lease.Lock, limits Limits) Re
 	outOfTime := !o.Limits.Hard && o.Elapsed >= max(limits.MaxWait, o.Limits.QuorumTimeout)
 	switch {
 	case o.Won:
-		return Result{HeldLock: HeldLock{Lease: first}}
+		return AcquireResult{HeldLock: HeldLock{Lease: first}}
 	case last || o.Ended || o.Permanent, outOfTime:
-		return Result{Failure: first.Abort(ctx, &o)}
+		return AcquireResult{Failure: first.Abort(ctx, &o)}
 	}
 	c := l.newCall(lock)
 	c.lease = first

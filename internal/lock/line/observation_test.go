@@ -43,7 +43,7 @@ func TestObservationHasItsOwnName(t *testing.T) {
 }
 
 func TestFreeLockNeedsNoObservation(t *testing.T) {
-	l := &Line{clients: []*Client{{}}}
+	l := &Line{clients: []*Shared{{}}}
 	l.recordWait("busy", true)
 	allocations := testing.AllocsPerRun(10, func() {
 		l.busy("free")

@@ -15,7 +15,7 @@ type polling struct {
 }
 
 // poll is like [call.queueUp], but joins no queue.
-func (c *call) poll(ctx context.Context, s Settings) *lease.Failure {
+func (c *call) poll(ctx context.Context, s waitRules) *lease.Failure {
 	w := c.newWaiter(s)
 	w.kind = &polling{waiter: w}
 	return w.run(ctx)
@@ -23,7 +23,7 @@ func (c *call) poll(ctx context.Context, s Settings) *lease.Failure {
 
 // pollsFor reports whether a call waits exactly as redsync does: beside clients that only poll, or if the nodes refuse
 // notifications to a call that keeps its delays. In a queue, such a call would leave the lock idle during each delay.
-func (l *Line) pollsFor(s *Settings) bool {
+func (l *Line) pollsFor(s *waitRules) bool {
 	return (s.YieldsToPollers && l.polled(s.Name)) || (s.keepsDelays() && l.subscriptions.refused())
 }
 
@@ -34,7 +34,7 @@ func (w *waiter) mustPoll() bool {
 	case w.Permits > 0:
 		return false
 	case w.seating.seated():
-		return w.line.pollsFor(&w.Settings)
+		return w.line.pollsFor(&w.waitRules)
 	}
 	return w.tries.isLast()
 }

@@ -74,14 +74,14 @@ func (q *processQueue) ambiguous(ctx context.Context, name string) bool {
 
 // enter adds a new member to the end of the lock's queue, and returns this member. The last argument is a value that
 // identifies the lock, such as that of its holder, or "".
-func (q *processQueue) enter(ctx context.Context, s *Settings, holder string) *member {
+func (q *processQueue) enter(ctx context.Context, s *waitRules, holder string) *member {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.byName == nil {
 		q.byName, q.byScope, q.byValue = make(map[string]int), make(map[scopedName]headcount), make(map[string]*lockQueue)
 	}
 	m := &member{
-		Settings: s, scopedName: scopedName{s.queueName(), q.scopes.Of(ctx)},
+		waitRules: s, scopedName: scopedName{s.queueName(), q.scopes.Of(ctx)},
 		changed: make(chan struct{}, 1), prompt: make(chan struct{}, 1),
 	}
 	q.add(m, holder)

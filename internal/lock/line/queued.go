@@ -38,7 +38,7 @@ type queued struct {
 
 // queueUp blocks until the lock is acquired, the tries are used up, ctx has ended, or the Locker is closed. It returns nil
 // if the lock was acquired. The last argument is the outcome of an earlier try of the call, or nil.
-func (c *call) queueUp(ctx context.Context, s Settings, first *lease.Outcome) *lease.Failure {
+func (c *call) queueUp(ctx context.Context, s waitRules, first *lease.Outcome) *lease.Failure {
 	l := c.line
 	w := c.newWaiter(s)
 	k := &queued{waiter: w}

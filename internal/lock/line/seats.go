@@ -38,7 +38,7 @@ type lockQueue struct {
 
 // A member represents one waiting goroutine in a processQueue.
 type member struct {
-	*Settings
+	*waitRules
 
 	changed chan struct{} // signals that the goroutine must look at its seating again; has room for one signal
 	prompt  chan struct{} // signals that the lock may be free; has room for one signal

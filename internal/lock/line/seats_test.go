@@ -11,7 +11,7 @@ func TestSeatUnderOverload(t *testing.T) {
 	now := time.Now()
 	o := overload{until: now.Add(time.Minute), limit: time.Second}
 	call := func(l *lockQueue, waited time.Duration, deadline bool) *member {
-		p := &member{Settings: &Settings{Span: Span{since: now.Add(-waited)}}}
+		p := &member{waitRules: &waitRules{Span: Span{since: now.Add(-waited)}}}
 		if deadline {
 			p.Span.deadline = p.Span.since.Add(time.Second)
 		}

@@ -6,8 +6,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Settings tells how one call waits.
-type Settings struct {
+// waitRules tells how one call waits.
+type waitRules struct {
 	Name    string
 	Span    Span
 	Tries   int
@@ -33,10 +33,10 @@ type Settings struct {
 }
 
 // keepsDelays reports whether a call that the nodes cannot notify polls only after the user's delays.
-func (s *Settings) keepsDelays() bool { return s.YieldsToPollers && s.CustomDelays }
+func (s *waitRules) keepsDelays() bool { return s.YieldsToPollers && s.CustomDelays }
 
 // queueName returns the name of the call's queue in the process. Readers and each number of permits have their own.
-func (s *Settings) queueName() string {
+func (s *waitRules) queueName() string {
 	if s.Permits == 0 {
 		return s.Name + s.mode()
 	}
@@ -44,7 +44,7 @@ func (s *Settings) queueName() string {
 }
 
 // mode returns a suffix that keeps the queues of readers apart from those of writers.
-func (s *Settings) mode() string {
+func (s *waitRules) mode() string {
 	if s.Readers > 0 {
 		return "\x00readers"
 	}

@@ -11,8 +11,8 @@ import (
 // No timer is late in virtual time, so the test reports the delays itself.
 func TestOnlyAStarvedProcessStopsListening(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := New(new(round.Nodes), []*Client{new(Client)}, nil)
-		k := &queued{waiter: l.newCall(nil).newWaiter(Settings{Name: "n"})}
+		l := New(new(round.Nodes), []*Shared{new(Shared)}, nil)
+		k := &queued{waiter: l.newCall(nil).newWaiter(waitRules{Name: "n"})}
 		want := func(when string, listens bool) {
 			if got := k.entry().Listens; got != listens {
 				t.Errorf("%s: got Listens %v, want %v", when, got, listens)
@@ -33,7 +33,7 @@ func TestOnlyAStarvedProcessStopsListening(t *testing.T) {
 
 func TestProcessThatStaysStarvedKeepsPolling(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := New(new(round.Nodes), []*Client{new(Client)}, nil)
+		l := New(new(round.Nodes), []*Shared{new(Shared)}, nil)
 		for i := range 10 {
 			l.recordWakeUp(230 * time.Millisecond)
 			time.Sleep(250 * time.Millisecond)

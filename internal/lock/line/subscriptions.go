@@ -15,7 +15,7 @@ import (
 // back to the Locker, so an abandoned Locker is garbage.
 type subscriptions struct {
 	nodes   *round.Nodes
-	clients []*Client // one for each node
+	clients []*Shared // one for each node
 
 	mu     sync.Mutex
 	uses   []use // one for each node, or nil until a goroutine waits; guarded by mu

@@ -9,17 +9,17 @@ import (
 
 // TakeOver acquires the lock that another client holds with the given value. If too few nodes answer, it tries again, but
 // only for one expiry: each try prolongs the key on the other nodes, where it can block other clients.
-func (l *Line) TakeOver(ctx context.Context, lock *lease.Lock, value string, limits Limits) Result {
+func (l *Line) TakeOver(ctx context.Context, lock *lease.Lock, value string, limits Budget) AcquireResult {
 	end := time.Now().Add(min(limits.MaxWait, lock.Expiry))
 	for try := 1; ; try++ {
 		taken, o := lock.TakeOver(ctx, value)
 		switch {
 		case o.Won:
-			return Result{HeldLock: HeldLock{Lease: taken}}
+			return AcquireResult{HeldLock: HeldLock{Lease: taken}}
 		case !o.Failure.Has(lease.NoQuorum) || try >= limits.Tries || !time.Now().Before(end):
-			return Result{Failure: o.Failure}
+			return AcquireResult{Failure: o.Failure}
 		case !pause(ctx, l.closed, min(lock.RetryDelay(try), time.Until(end))):
-			return Result{Failure: l.newCall(lock).giveUp(ctx, o.Failure)}
+			return AcquireResult{Failure: l.newCall(lock).giveUp(ctx, o.Failure)}
 		}
 	}
 }

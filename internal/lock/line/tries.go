@@ -25,7 +25,7 @@ type tries struct {
 	observable bool
 }
 
-func newTries(s *Settings) tries {
+func newTries(s *waitRules) tries {
 	t := tries{current: 1, limit: s.Tries, until: s.Span.since.Add(s.MaxWait), observable: s.Tries != math.MaxInt || s.CustomDelays}
 	t.count(time.Now())
 	return t

@@ -98,7 +98,7 @@ func (l *Line) newView(t *round.Tally, now time.Time) view {
 
 // skipsTry reports whether the client can rely on notifications instead of sending a request after each retry delay.
 // The lock can also become free without a notification, so the client still sends a request at the time given by
-// [view.next]. For customDelays, see [Settings].
+// [view.next]. For customDelays, see [waitRules].
 func (v *view) skipsTry(customDelays bool) bool {
 	return v.notified && (v.place > 1 || v.place == 1 && !customDelays)
 }

@@ -38,7 +38,7 @@ var atOnce = time.Unix(0, 0)
 // A waiter is a goroutine that waits for a lock. Only that goroutine calls the methods, unless their comments say
 // otherwise.
 type waiter struct {
-	Settings
+	waitRules
 	*call
 	kind  kind
 	tries tries
@@ -58,8 +58,8 @@ type waiter struct {
 	timer *time.Timer
 }
 
-func (c *call) newWaiter(s Settings) *waiter {
-	w := &waiter{Settings: s, call: c, tries: newTries(&s)}
+func (c *call) newWaiter(s waitRules) *waiter {
+	w := &waiter{waitRules: s, call: c, tries: newTries(&s)}
 	w.seating = seating{rank: s.Span.since} // until the goroutine enters the queue of its process
 	return w
 }
@@ -163,7 +163,7 @@ func (w *waiter) agree(notices []notice) bool {
 
 // enter adds the goroutine to the queue of its process. For holder, see [processQueue.enter].
 func (w *waiter) enter(ctx context.Context, holder string) {
-	w.member = w.line.queue.enter(ctx, &w.Settings, holder)
+	w.member = w.line.queue.enter(ctx, &w.waitRules, holder)
 	if w.failure != nil {
 		w.recordFailure(w.failure)
 	}

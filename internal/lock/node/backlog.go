@@ -12,7 +12,7 @@ import (
 // The fields node, req, due and backoff of such a release must not change.
 type backlog struct {
 	byDue  dueHeap
-	byLock map[lockID][]*release
+	byLock map[lockID][]*pendingRelease
 
 	weight   int // the sum of release.weight
 	mustSend int // the number of releases for which release.mustSend is true
@@ -24,15 +24,15 @@ type lockID struct {
 	name, value string
 }
 
-func (r *release) lockID() lockID { return lockID{r.node, r.req.Name, r.req.Value} }
+func (r *pendingRelease) lockID() lockID { return lockID{r.node, r.req.Name, r.req.Value} }
 
 func (b *backlog) len() int { return len(b.byDue) }
 
 // first returns the release that is due first. The backlog must not be empty.
-func (b *backlog) first() *release { return b.byDue[0] }
+func (b *backlog) first() *pendingRelease { return b.byDue[0] }
 
 // repeatedBy returns the release with the same Node and effect as r, or nil.
-func (b *backlog) repeatedBy(r *release) *release {
+func (b *backlog) repeatedBy(r *pendingRelease) *pendingRelease {
 	for _, other := range b.byLock[r.lockID()] {
 		if r.req.Repeats(&other.req) {
 			return other
@@ -41,23 +41,23 @@ func (b *backlog) repeatedBy(r *release) *release {
 	return nil
 }
 
-func (b *backlog) add(r *release) {
+func (b *backlog) add(r *pendingRelease) {
 	r.node.background.Begin()
 	heap.Push(&b.byDue, r)
 	b.count(r, +1)
 	if b.byLock == nil {
-		b.byLock = make(map[lockID][]*release)
+		b.byLock = make(map[lockID][]*pendingRelease)
 	}
 	id := r.lockID()
 	b.byLock[id] = append(b.byLock[id], r)
 }
 
 // take removes r, but leaves it to the caller to end the task.
-func (b *backlog) take(r *release) {
+func (b *backlog) take(r *pendingRelease) {
 	heap.Remove(&b.byDue, r.index)
 	b.count(r, -1)
 	id := r.lockID()
-	b.byLock[id] = slices.DeleteFunc(b.byLock[id], func(other *release) bool { return other == r })
+	b.byLock[id] = slices.DeleteFunc(b.byLock[id], func(other *pendingRelease) bool { return other == r })
 	if len(b.byLock[id]) == 0 {
 		delete(b.byLock, id)
 	}
@@ -67,13 +67,13 @@ func (b *backlog) take(r *release) {
 }
 
 // drop removes r, and ends its task.
-func (b *backlog) drop(r *release) {
+func (b *backlog) drop(r *pendingRelease) {
 	b.take(r)
 	r.node.background.End()
 }
 
 // count adds r to the sums, or subtracts r if sign is -1.
-func (b *backlog) count(r *release, sign int) {
+func (b *backlog) count(r *pendingRelease, sign int) {
 	b.weight += sign * r.weight()
 	if r.mustSend() {
 		b.mustSend += sign
@@ -81,7 +81,7 @@ func (b *backlog) count(r *release, sign int) {
 }
 
 // A dueHeap implements [heap.Interface] in the order of release.compare.
-type dueHeap []*release
+type dueHeap []*pendingRelease
 
 func (h dueHeap) Len() int           { return len(h) }
 func (h dueHeap) Less(i, j int) bool { return h[i].compare(h[j]) < 0 }
@@ -93,7 +93,7 @@ func (h dueHeap) Swap(i, j int) {
 }
 
 func (h *dueHeap) Push(element any) {
-	r := element.(*release)
+	r := element.(*pendingRelease)
 	r.index = len(*h)
 	*h = append(*h, r)
 }

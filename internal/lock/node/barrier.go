@@ -29,7 +29,7 @@ type Barriers struct {
 }
 
 // Raise returns the Barrier of the release q, which closes the given channel when it falls.
-func (bs *Barriers) Raise(q *request.Request, fallen chan struct{}) *Barrier {
+func (bs *Barriers) Raise(q *request.Spec, fallen chan struct{}) *Barrier {
 	b := &Barrier{all: bs, of: holding{q.Name, q.Value}, fallen: fallen, supports: 1}
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
@@ -62,7 +62,7 @@ func (b *Barrier) Done() {
 }
 
 // Before returns the channel of the Barrier that q must wait for, or nil.
-func (bs *Barriers) Before(q *request.Request) <-chan struct{} {
+func (bs *Barriers) Before(q *request.Spec) <-chan struct{} {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	if b := bs.latest[holding{q.Name, q.Value}]; b != nil {

@@ -7,8 +7,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A Client describes the Redis client behind a pool.
-type Client struct {
+// A Description describes the Redis client behind a pool.
+type Description struct {
 	Pool pool.Pool
 
 	// ID is equal for all pools of the same node. It is nil if the pool has no such value.
@@ -28,8 +28,8 @@ type Client struct {
 }
 
 // Describe reads all that p tells about its client.
-func Describe(p pool.Pool) Client {
-	c := Client{Pool: p, Underlying: p}
+func Describe(p pool.Pool) Description {
+	c := Description{Pool: p, Underlying: p}
 	if p, ok := p.(pool.Identified); ok {
 		c.Underlying = p.ID()
 	}

@@ -75,7 +75,7 @@ func (n PoolSize) Workers(names int) (ofCall, ofLocker int) {
 }
 
 // TopUps returns how many top-ups may use the client at a time.
-func (c *Client) TopUps() int {
+func (c *Description) TopUps() int {
 	switch {
 	case c.poolSize == 0 && !c.traits.Multiplexes:
 		return maxSenders
@@ -86,7 +86,7 @@ func (c *Client) TopUps() int {
 }
 
 // Absorbs reports whether any number of commands can wait in the client, without failing or dialling for each of them.
-func (c *Client) Absorbs() bool { return c.traits.Waits || c.traits.Multiplexes }
+func (c *Description) Absorbs() bool { return c.traits.Waits || c.traits.Multiplexes }
 
 // pendingReleases returns how many pending releases may be under way.
 func (n PoolSize) pendingReleases() int {
@@ -122,7 +122,7 @@ func (n PoolSize) crowded(op pool.Op, underWay int) bool {
 
 // AllowsShortcuts reports whether a request may run beside another one only to save time. If the client keeps a single
 // connection, that request would be in the way, or would dial each time.
-func (c *Client) AllowsShortcuts() bool { return c.Connections != 1 && !c.traits.KeepsOne }
+func (c *Description) AllowsShortcuts() bool { return c.Connections != 1 && !c.traits.KeepsOne }
 
 // lends reports whether workers, top-ups, shortcuts or probes might occupy connections. Other requests then wait for a connection
 // even if the client would fail them.

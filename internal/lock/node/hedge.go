@@ -33,22 +33,22 @@ type hedgedRequest struct {
 	parent  scope.Hedging   // of ctx
 	ctx     context.Context // of all attempts; has the values of the caller's context
 	cancel  context.CancelFunc
-	results chan result
+	results chan attemptResult
 
-	attempts  int32     // how many attempts were sent
-	running   int32     // how many of them are under way
-	sent      time.Time // when the latest attempt was sent
-	spareEnd  time.Time // when to give up if the Caller does not need the answer
-	makesRoom bool      // the original has a short timeout, because the client is running out of connections
-	overtaken bool      // a probe that was sent after the latest attempt has an answer
-	created   bool      // the attempt with the conclusive answer has created the key
-	failure   result    // what to return if no attempt has a conclusive answer
+	attempts  int32         // how many attempts were sent
+	running   int32         // how many of them are under way
+	sent      time.Time     // when the latest attempt was sent
+	spareEnd  time.Time     // when to give up if the Caller does not need the answer
+	makesRoom bool          // the original has a short timeout, because the client is running out of connections
+	overtaken bool          // a probe that was sent after the latest attempt has an answer
+	created   bool          // the attempt with the conclusive answer has created the key
+	failure   attemptResult // what to return if no attempt has a conclusive answer
 
 	inPeak time.Duration // how long attempts have waited in vain for a connection, while the node answered other requests
 }
 
-// A result is the outcome of one attempt of a request.
-type result struct {
+// An attemptResult is the outcome of one attempt of a request.
+type attemptResult struct {
 	pool.Answer
 	err   error
 	first bool
@@ -57,7 +57,7 @@ type result struct {
 // run returns the answer to the request, or the reason why there is none. Each attempt has its own goroutine, so that the
 // first attempt can outlive the call.
 func (h *hedgedRequest) run(ctx context.Context) (pool.Answer, error) {
-	h.results = make(chan result)
+	h.results = make(chan attemptResult)
 	h.spareEnd = h.start.Add(h.node.usualTimeout(h.Limits.Timeout))
 	if h.IsLastRelease() {
 		h.spareEnd = h.start.Add(h.QuorumTimeout)
@@ -110,7 +110,7 @@ func (h *hedgedRequest) nextAttempt() pool.Request {
 }
 
 // ask passes an attempt to the pool. If started is not nil, ask only completes that attempt. Any goroutine may call ask.
-func (h *hedgedRequest) ask(req *pool.Request, started func(context.Context) (pool.Answer, error)) result {
+func (h *hedgedRequest) ask(req *pool.Request, started func(context.Context) (pool.Answer, error)) attemptResult {
 	start := h.start
 	if started == nil {
 		start = time.Now()
@@ -126,12 +126,12 @@ func (h *hedgedRequest) ask(req *pool.Request, started func(context.Context) (po
 	}
 	a, err := h.node.askWhenFree(ctx, h.node.poolFor(&h.nodeRequest), *req, started)
 	h.node.measure(start, err)
-	return result{a, err, req.FirstSent.IsZero()}
+	return attemptResult{a, err, req.FirstSent.IsZero()}
 }
 
 // wait returns the first conclusive answer, or else the reason why there is none. The first step is due after the
 // given delay.
-func (h *hedgedRequest) wait(ctx context.Context, delay time.Duration) result {
+func (h *hedgedRequest) wait(ctx context.Context, delay time.Duration) attemptResult {
 	timer := time.NewTimer(delay)
 	defer timer.Stop()
 	for {
@@ -160,7 +160,7 @@ func (h *hedgedRequest) wait(ctx context.Context, delay time.Duration) result {
 
 // replace sends an attempt in place of one that has ended without a conclusive answer, if that can help. It returns the reason to
 // give up, or nil if an attempt is under way.
-func (h *hedgedRequest) replace(r result) error {
+func (h *hedgedRequest) replace(r attemptResult) error {
 	switch {
 	case h.endedEarly(r) && h.wanted():
 		h.send()
@@ -175,7 +175,7 @@ func (h *hedgedRequest) replace(r result) error {
 
 // endedEarly reports whether the original may have timed out before the server had its usual time to answer. That is true
 // if the original makes room. And if a client gives up a shared connection, it fails even the youngest commands there.
-func (h *hedgedRequest) endedEarly(r result) bool {
+func (h *hedgedRequest) endedEarly(r attemptResult) bool {
 	if !r.first || !request.Unanswered(r.err) {
 		return false
 	}
@@ -242,11 +242,11 @@ func (h *hedgedRequest) suspicion(now time.Time) suspicion {
 }
 
 // receive reports whether r is the answer to the request. If so, the wait is over.
-func (h *hedgedRequest) receive(r result) bool {
+func (h *hedgedRequest) receive(r attemptResult) bool {
 	h.running--
 	if !h.conclusive(r) {
 		if r.err == nil {
-			r = result{err: errOwnKey}
+			r = attemptResult{err: errOwnKey}
 		}
 		if h.failure.err == nil || request.NoEffect(h.failure.err) || request.Unanswered(r.err) && !request.NoEffect(r.err) {
 			h.failure = r
@@ -264,7 +264,7 @@ func (h *hedgedRequest) receive(r result) bool {
 var errOwnKey = errors.New("the key exists, but an unanswered attempt of the request may have set it")
 
 // conclusive reports whether r is the answer to the request, whatever the other attempts have done.
-func (h *hedgedRequest) conclusive(r result) bool {
+func (h *hedgedRequest) conclusive(r attemptResult) bool {
 	switch {
 	case r.err != nil:
 		return false
@@ -307,19 +307,19 @@ func (h *hedgedRequest) replyWait() time.Duration {
 }
 
 // stray tells the Caller about an attempt that may have set the key or joined the wait queue.
-func (h *hedgedRequest) stray(r result) {
+func (h *hedgedRequest) stray(r attemptResult) {
 	if h.Op == pool.Acquire && (r.State == pool.Yes || r.Place != 0 || r.err != nil && !request.NoEffect(r.err)) {
 		h.Caller.Stray(h.node, h.created && h.creates(r))
 	}
 }
 
 // creates reports whether an attempt of an acquire has certainly created the key. With Wait, it may have found its own key.
-func (h *hedgedRequest) creates(r result) bool {
+func (h *hedgedRequest) creates(r attemptResult) bool {
 	return r.State == pool.Yes && r.Owner == "" && !h.Wait
 }
 
 // giveUp cancels all attempts for the given reason, and waits for them, to learn whether any of them was sent.
-func (h *hedgedRequest) giveUp(reason error) result {
+func (h *hedgedRequest) giveUp(reason error) attemptResult {
 	h.cancel()
 	for h.running > 0 {
 		r := <-h.results
@@ -332,11 +332,11 @@ func (h *hedgedRequest) giveUp(reason error) result {
 	}
 	switch err := h.failure.err; {
 	case err == nil:
-		return result{err: pool.NotSent(reason)}
+		return attemptResult{err: pool.NotSent(reason)}
 	case errors.Is(err, scope.ErrLeftQueue):
-		return result{err: because(err, reason)}
+		return attemptResult{err: because(err, reason)}
 	case errors.Is(err, pool.ErrNoAnswer) && (h.attempts > 1 || h.left() < h.Limits.Timeout): // name the time of all attempts
-		return result{err: because(err, reason)}
+		return attemptResult{err: because(err, reason)}
 	}
 	return h.failure
 }

@@ -21,7 +21,7 @@ import (
 // to it, so no goroutines, connections or keys accumulate. Instead, a [prober] finds out when the server has recovered.
 type Node struct {
 	*Server
-	Client
+	Description
 
 	Only bool // the Locker has no other node; set before the first request
 
@@ -38,22 +38,22 @@ type Node struct {
 
 	reporter reporter
 
-	topUps map[*TopUp]struct{} // those that are not over; guarded by topUpQueue.mu
-	closed bool                // see CloseTopUps; guarded by topUpQueue.mu
+	topUps map[*TopUpJob]struct{} // those that are not over; guarded by topUpQueue.mu
+	closed bool                   // see CloseTopUps; guarded by topUpQueue.mu
 
 	background *tasks.Group
 }
 
 // New returns a Node for the client c. Background work runs in the given group.
-func New(c Client, s *Server, background *tasks.Group) *Node {
-	return &Node{Server: s, Client: c, background: background}
+func New(c Description, s *Server, background *tasks.Group) *Node {
+	return &Node{Server: s, Description: c, background: background}
 }
 
 // Ask sends q and returns the answer, like [pool.Pool.Ask].
-func (n *Node) Ask(ctx context.Context, q *request.Request, caller Caller) (pool.Answer, error) {
+func (n *Node) Ask(ctx context.Context, q *request.Spec, caller Caller) (pool.Answer, error) {
 	req := nodeRequest{Caller: caller}
-	req.Request = *q // in the literal, q would be copied twice
-	n.address(&req.Request)
+	req.Spec = *q // in the literal, q would be copied twice
+	n.address(&req.Spec)
 	a, err := n.Run(ctx, &req)
 	n.recordFeatures(&req, &a, err)
 	return a, err
@@ -112,7 +112,7 @@ func (n *Node) deliver(ctx context.Context, req *nodeRequest, start time.Time, u
 	return h.run(ctx)
 }
 
-// start passes req to the [traits.Starter]. Only a request that has no prompt answer then needs an
+// start passes req to the [traits.RequestStarter]. Only a request that has no prompt answer then needs an
 // [hedgedRequest].
 func (n *Node) start(ctx context.Context, req *nodeRequest) (pool.Answer, func(context.Context) (pool.Answer, error)) {
 	wait := req.interval()

@@ -25,7 +25,7 @@ const (
 
 // A nodeRequest is a request on its way to one node.
 type nodeRequest struct {
-	request.Request
+	request.Spec
 	Caller Caller // may be nil if the request has a hard limit
 
 	Via pool.Pool // nil unless the request comes from Node.AskVia
@@ -47,8 +47,8 @@ type Caller interface {
 
 // AskVia is like [Node.Ask] for a request that only reads. The pool via serves q and its probes in place of the node's own
 // pool, and must use the same client.
-func (n *Node) AskVia(ctx context.Context, via pool.Pool, q request.Request, caller Caller) (pool.Answer, error) {
-	return n.Run(ctx, &nodeRequest{Request: q, Caller: caller, Via: via})
+func (n *Node) AskVia(ctx context.Context, via pool.Pool, q request.Spec, caller Caller) (pool.Answer, error) {
+	return n.Run(ctx, &nodeRequest{Spec: q, Caller: caller, Via: via})
 }
 
 // interval returns how long a prompt answer may take. The first probe is due after that time.

@@ -110,7 +110,7 @@ func (n *Node) begin(now time.Time, req *nodeRequest) (underWay int, ready <-cha
 // still sends its acquire, so that calls succeed soon after a partition. The caller holds mu.
 func (n *Node) mustWait(now time.Time, req *nodeRequest) bool {
 	tooMany := n.silence.requests >= maxUnanswered && now.Sub(n.silence.sent) < req.Limits.Timeout
-	blocked := n.silence.requests >= maxBlocked && n.clogged(&req.Request)
+	blocked := n.silence.requests >= maxBlocked && n.clogged(&req.Spec)
 	return req.Op == pool.Acquire && (tooMany || blocked || n.redundant(req)) && n.holdsBack(now, req.Limits.Timeout)
 }
 
@@ -122,7 +122,7 @@ func (n *Node) redundant(req *nodeRequest) bool {
 }
 
 // clogged reports whether many requests like req might block in the pool for a long time. The caller holds mu.
-func (n *Node) clogged(req *request.Request) bool {
+func (n *Node) clogged(req *request.Spec) bool {
 	return (!n.Bounded || req.Awaited()) && n.underWay >= minAsked
 }
 
@@ -185,7 +185,7 @@ func (s *Server) recordProbe(now time.Time) {
 
 // Unavailable is called before req is sent if the quorum can do without the node. If the node is unresponsive, it returns
 // an error that matches [pool.ErrNotSent]. If only a probe can show that the node has recovered, it asks for one.
-func (n *Node) Unavailable(ctx context.Context, req *request.Request) error {
+func (n *Node) Unavailable(ctx context.Context, req *request.Spec) error {
 	n.mu.Lock()
 	now := time.Now()
 	condition, state, clogged := n.condition(now, req.Limits.Timeout), n.silence, n.clogged(req)
@@ -193,7 +193,7 @@ func (n *Node) Unavailable(ctx context.Context, req *request.Request) error {
 	if condition != Unresponsive {
 		return nil
 	}
-	skipped := &nodeRequest{Request: req.Hardened()}
+	skipped := &nodeRequest{Spec: req.Hardened()}
 	if !clogged && now.Sub(state.sent) > n.spacing(skipped)+skipped.pace() { // a partition may have ended since then
 		return nil
 	}

@@ -22,7 +22,7 @@ const (
 	maxTopUps = 20_000
 )
 
-// A Progress is the result of one attempt of a [TopUp].
+// A Progress is the result of one attempt of a [TopUpJob].
 type Progress uint8
 
 const (
@@ -44,8 +44,8 @@ const (
 // An Attempt tries once to set a missing key. With [Occupied], it also returns the time until the next attempt.
 type Attempt func(Role) (Progress, time.Duration)
 
-// A TopUp repeats an [Attempt] for one lock on one node. It is safe for concurrent use.
-type TopUp struct {
+// A TopUpJob repeats an [Attempt] for one lock on one node. It is safe for concurrent use.
+type TopUpJob struct {
 	node    *Node
 	attempt Attempt
 	limit   int // how many attempts may be under way together with this one
@@ -78,13 +78,13 @@ type topUpQueue struct {
 }
 
 // TopUp begins a top-up after the given delay. It runs as one of at most limit attempts. TopUp does not block.
-func (n *Node) TopUp(delay time.Duration, limit int, attempt Attempt) *TopUp {
+func (n *Node) TopUp(delay time.Duration, limit int, attempt Attempt) *TopUpJob {
 	q := &n.topUpQueue
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	t := &TopUp{node: n, attempt: attempt, limit: limit}
+	t := &TopUpJob{node: n, attempt: attempt, limit: limit}
 	if n.topUps == nil {
-		n.topUps = make(map[*TopUp]struct{})
+		n.topUps = make(map[*TopUpJob]struct{})
 	}
 	n.topUps[t] = struct{}{}
 	q.addAfter(t, delay)
@@ -111,7 +111,7 @@ func (n *Node) CloseTopUps() {
 }
 
 // Stop prevents further attempts. It does not wait for a running one.
-func (t *TopUp) Stop() {
+func (t *TopUpJob) Stop() {
 	q := &t.node.topUpQueue
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -119,7 +119,7 @@ func (t *TopUp) Stop() {
 }
 
 // addAfter makes t due after the given delay. The caller holds mu.
-func (q *topUpQueue) addAfter(t *TopUp, delay time.Duration) {
+func (q *topUpQueue) addAfter(t *TopUpJob, delay time.Duration) {
 	q.move(t, topUpWaits)
 	t.timer = time.AfterFunc(delay, func() {
 		q.mu.Lock()
@@ -132,7 +132,7 @@ func (q *topUpQueue) addAfter(t *TopUp, delay time.Duration) {
 }
 
 // add makes t due. The caller holds mu.
-func (q *topUpQueue) add(t *TopUp) {
+func (q *topUpQueue) add(t *TopUpJob) {
 	if q.due.Len() >= maxTopUps {
 		q.end(q.first())
 	}
@@ -141,7 +141,7 @@ func (q *topUpQueue) add(t *TopUp) {
 }
 
 // makeLast makes Close wait for the next result of t. The caller holds mu.
-func (q *topUpQueue) makeLast(t *TopUp) {
+func (q *topUpQueue) makeLast(t *TopUpJob) {
 	t.last = true
 	t.node.background.Begin()
 	if t.stage != topUpRuns {
@@ -164,7 +164,7 @@ func (q *topUpQueue) dispatch() {
 }
 
 // admits reports whether t may run now. The caller holds mu.
-func (q *topUpQueue) admits(t *TopUp) bool {
+func (q *topUpQueue) admits(t *TopUpJob) bool {
 	if q.works {
 		return q.running < t.limit
 	}
@@ -173,7 +173,7 @@ func (q *topUpQueue) admits(t *TopUp) bool {
 }
 
 // roleOf returns the role of t if it runs now. The caller holds mu.
-func (q *topUpQueue) roleOf(t *TopUp) Role {
+func (q *topUpQueue) roleOf(t *TopUpJob) Role {
 	switch {
 	case q.works:
 		return Follower
@@ -184,7 +184,7 @@ func (q *topUpQueue) roleOf(t *TopUp) Role {
 }
 
 // run makes one attempt, and decides what follows.
-func (q *topUpQueue) run(t *TopUp, role Role) {
+func (q *topUpQueue) run(t *TopUpJob, role Role) {
 	progress, delay := t.attempt(role)
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -225,7 +225,7 @@ func (q *topUpQueue) backOff() {
 }
 
 // end ends t for good. The caller holds mu.
-func (q *topUpQueue) end(t *TopUp) {
+func (q *topUpQueue) end(t *TopUpJob) {
 	q.move(t, topUpIsOver)
 	delete(t.node.topUps, t)
 	if t.last {
@@ -235,7 +235,7 @@ func (q *topUpQueue) end(t *TopUp) {
 }
 
 // move takes t out of its present stage, and records the next one. The caller holds mu.
-func (q *topUpQueue) move(t *TopUp, next topUpStage) {
+func (q *topUpQueue) move(t *TopUpJob, next topUpStage) {
 	switch t.stage {
 	case topUpWaits:
 		t.timer.Stop()
@@ -246,4 +246,4 @@ func (q *topUpQueue) move(t *TopUp, next topUpStage) {
 }
 
 // first returns the top-up at the front of the queue, which is not empty. The caller holds mu.
-func (q *topUpQueue) first() *TopUp { return q.due.Front().Value.(*TopUp) }
+func (q *topUpQueue) first() *TopUpJob { return q.due.Front().Value.(*TopUpJob) }

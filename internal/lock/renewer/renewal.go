@@ -137,7 +137,7 @@ func (r *Renewal) Abandon() { r.abandoned.Store(true) }
 // Caller returns the context that Init has received.
 func (r *Renewal) Caller() context.Context { return r.caller }
 
-func (r *Renewal) settings() *lease.Settings { return r.lease.Settings() }
+func (r *Renewal) settings() *lease.Terms { return r.lease.Terms() }
 
 func (r *Renewal) now() time.Time { return r.timer.machine.Now() }
 

@@ -15,16 +15,16 @@ const (
 )
 
 // Awaited reports whether q is over only when the client has returned it.
-func (q *Request) Awaited() bool { return q.Recurrence >= Taking }
+func (q *Spec) Awaited() bool { return q.Recurrence >= Taking }
 
 // IsLastRelease reports whether q is a release that no pending release would repeat.
-func (q *Request) IsLastRelease() bool { return q.Recurrence >= Undoing }
+func (q *Spec) IsLastRelease() bool { return q.Recurrence >= Undoing }
 
 // NeedsLane reports whether q is awaited even after its call has returned.
-func (q *Request) NeedsLane() bool { return q.Recurrence == Taking || q.Recurrence == Undoing }
+func (q *Spec) NeedsLane() bool { return q.Recurrence == Taking || q.Recurrence == Undoing }
 
 // As returns q in another part, unless its value is unique.
-func (q Request) As(part Recurrence) Request {
+func (q Spec) As(part Recurrence) Spec {
 	if q.Recurrence != Unique {
 		q.Recurrence = part
 	}

@@ -10,26 +10,26 @@ import (
 // This file derives one request from another. No function changes its receiver.
 
 // Within returns q with another QuorumTimeout: see [Limits.Within].
-func (q Request) Within(quorumTimeout time.Duration) Request {
+func (q Spec) Within(quorumTimeout time.Duration) Spec {
 	q.Limits = q.Limits.Within(quorumTimeout)
 	return q
 }
 
 // After returns q as the next step of a request that has already taken the given time. Both share one QuorumTimeout, but each
 // has at least the node timeout.
-func (q Request) After(earlier *Request, spent time.Duration) Request {
+func (q Spec) After(earlier *Spec, spent time.Duration) Spec {
 	q.Limits = earlier.WithTimeout(q.Limits.Timeout).Less(spent)
 	return q
 }
 
 // Hardened returns q with the node timeout as a hard limit.
-func (q Request) Hardened() Request {
+func (q Spec) Hardened() Spec {
 	q.Limits = HardLimit(q.Limits.Timeout)
 	return q
 }
 
 // Behind returns a request like q with the given Barrier. If that changes nothing, the result is q itself.
-func (q *Request) Behind(barrier <-chan struct{}) *Request {
+func (q *Spec) Behind(barrier <-chan struct{}) *Spec {
 	if barrier == q.Barrier {
 		return q
 	}
@@ -39,14 +39,14 @@ func (q *Request) Behind(barrier <-chan struct{}) *Request {
 }
 
 // Original returns what a pool receives first.
-func (q *Request) Original(timeout time.Duration) (first pool.Request) {
+func (q *Spec) Original(timeout time.Duration) (first pool.Request) {
 	first = q.Request
 	first.Timeout = cmp.Or(q.ForClient, timeout)
 	return first
 }
 
 // Hedge returns what a pool receives while the attempt from the given time is unanswered.
-func (q Request) Hedge(timeout time.Duration, firstSent time.Time, detour bool) pool.Request {
+func (q Spec) Hedge(timeout time.Duration, firstSent time.Time, detour bool) pool.Request {
 	q.Request = q.Original(timeout)
 	q.FirstSent = firstSent
 	q.Detour = detour
@@ -61,7 +61,7 @@ func Delayed(sent pool.Request, waited time.Duration) pool.Request {
 }
 
 // Probe returns a request without an effect that reaches the same server as q.
-func (q Request) Probe(timeout time.Duration, detour bool) pool.Request {
+func (q Spec) Probe(timeout time.Duration, detour bool) pool.Request {
 	return pool.Request{
 		Op:      pool.Check,
 		Name:    q.Name,
@@ -79,7 +79,7 @@ const seniority = 365 * 24 * time.Hour
 //
 // The restart guard applies, as it does to every acquire. Before it lost its data, the node may have voted for another
 // client. Without the guard, both clients could count this node toward their quorums.
-func (q Request) Restoration() Request {
+func (q Spec) Restoration() Spec {
 	q.Op = pool.Acquire
 	q.Guard = q.RestoreGuard
 	q.Fenced = false
@@ -89,32 +89,32 @@ func (q Request) Restoration() Request {
 }
 
 // Expiring returns q with another time to live.
-func (q Request) Expiring(after time.Duration) Request {
+func (q Spec) Expiring(after time.Duration) Spec {
 	q.Expiry = after
 	return q
 }
 
 // Reading returns the request that only asks whether the key has the value of the extension q.
-func (q Request) Reading() Request {
+func (q Spec) Reading() Spec {
 	q.Op = pool.Check
 	q.Fence = 0
 	return q
 }
 
 // Reversal returns the release of the key that the restoration q may have set.
-func (q Request) Reversal() Request {
+func (q Spec) Reversal() Spec {
 	q.Op = pool.Release
 	return q
 }
 
 // Confirmation returns the first step of the takeover q, which asks whether the node has the key.
-func (q Request) Confirmation() Request {
+func (q Spec) Confirmation() Spec {
 	q.Op = pool.Check
 	return q
 }
 
 // Adoption returns the second step of the takeover q, which claims the key like a reservation.
-func (q Request) Adoption() Request {
+func (q Spec) Adoption() Spec {
 	q.Op = pool.Acquire
 	q.Wait = true
 	q.OwnKey = true
@@ -123,12 +123,12 @@ func (q Request) Adoption() Request {
 }
 
 // Pending returns the release q in the form in which a node repeats it, when no call waits for the answer.
-func (q Request) Pending() Request {
-	return Request{Request: q.Request, Limits: HardLimit(q.Limits.Timeout), Final: q.Final}
+func (q Spec) Pending() Spec {
+	return Spec{Request: q.Request, Limits: HardLimit(q.Limits.Timeout), Final: q.Final}
 }
 
 // Discarding returns the release of the keys that the release q has retained.
-func (q Request) Discarding() Request {
+func (q Spec) Discarding() Spec {
 	q.Value = q.RetainAs
 	q.RetainAs = ""
 	q.Reused = false
@@ -137,7 +137,7 @@ func (q Request) Discarding() Request {
 }
 
 // Offering returns the form of q, which leaves the wait queue of permits, that also offers a permit to the next client.
-func (q Request) Offering(permit int) Request {
+func (q Spec) Offering(permit int) Spec {
 	q.Permits = &pool.PermitRequest{Permits: q.Permits.Permits, First: permit, Count: 1, Leave: true}
 	q.Again = false // an offer is only a hint, so it is not repeated: see CleansUp
 	return q

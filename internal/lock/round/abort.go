@@ -14,7 +14,7 @@ import (
 // Abort cleans up after a failed attempt to acquire the lock. It sends the release q to every node that may have the key
 // or a queue entry, even if the caller's context has ended. If c has lanes, Abort waits for the answers until the
 // given time, or until ctx ends. A call that fails then waits for the rest with [scope.WaitForCleanup].
-func (ns *Nodes) Abort(ctx context.Context, c *Claim, q request.Request, acquired *Tally, until time.Time) {
+func (ns *Nodes) Abort(ctx context.Context, c *Claim, q request.Spec, acquired *Tally, until time.Time) {
 	c.releaseStrays(ctx, q)
 	if c.Lanes == nil {
 		c.abortOnly(ctx, ns.All[0], q)
@@ -30,7 +30,7 @@ func (ns *Nodes) Abort(ctx context.Context, c *Claim, q request.Request, acquire
 }
 
 // abortOnly implements Abort without lanes.
-func (c *Claim) abortOnly(ctx context.Context, n *node.Node, q request.Request) {
+func (c *Claim) abortOnly(ctx context.Context, n *node.Node, q request.Spec) {
 	l := c.ledger(0)
 	own := q.Hardened()
 	own.SetEntry(l.MayHaveEntry())
@@ -42,7 +42,7 @@ func (c *Claim) abortOnly(ctx context.Context, n *node.Node, q request.Request) 
 // GiveBack sends the release q to the nodes that have granted the lock, and reports whether the client can reuse the
 // value. That requires all of them to confirm the release, and no repeated or hedged release to follow. Such a request could
 // otherwise delete the key of a later grant, after the client has counted that vote.
-func (ns *Nodes) GiveBack(ctx context.Context, c *Claim, q request.Request, granted quorum.Set, until time.Time) bool {
+func (ns *Nodes) GiveBack(ctx context.Context, c *Claim, q request.Spec, granted quorum.Set, until time.Time) bool {
 	t, r := ns.askSome(ctx, c, q, granted)
 	r.WaitForRemaining(ctx, &t, until)
 	for _, i := range granted.Nodes() {
@@ -55,7 +55,7 @@ func (ns *Nodes) GiveBack(ctx context.Context, c *Claim, q request.Request, gran
 
 // askSome sends q only to the given nodes. For each of the other nodes, it records errNothingToRelease. No quorum
 // depends on the answers, so q is never hedged.
-func (ns *Nodes) askSome(ctx context.Context, c *Claim, q request.Request, some quorum.Set) (Tally, *Round) {
+func (ns *Nodes) askSome(ctx context.Context, c *Claim, q request.Spec, some quorum.Set) (Tally, *Round) {
 	r := ns.newRound(ctx, c, q)
 	return r.send(ctx, some), r
 }
@@ -72,7 +72,7 @@ func (ns *Nodes) Linger(why request.Linger, timeout time.Duration) time.Duration
 // Lingering returns the context in which a call waits for the release q. With several nodes, the context ends briefly
 // after ctx. A single node creates such a context itself, and only if its answer is late. So does each node for an awaited
 // release.
-func (ns *Nodes) Lingering(ctx context.Context, q *request.Request) (context.Context, scope.Lingerer) {
+func (ns *Nodes) Lingering(ctx context.Context, q *request.Spec) (context.Context, scope.Lingerer) {
 	if ns.Direct || q.Awaited() {
 		return ctx, scope.Lingerer{}
 	}

@@ -75,7 +75,7 @@ func (c *Claim) open() {
 }
 
 // Booked records that the only node has granted the booking of the acquire q, and returns that grant as an answer to q.
-func (ns *Nodes) Booked(c *Claim, q *request.Request) Tally {
+func (ns *Nodes) Booked(c *Claim, q *request.Spec) Tally {
 	a := pool.Answer{State: pool.Yes, Place: pool.Joined, Owner: c.Value}
 	c.update(0, func(l ledger.Ledger) ledger.Ledger { return l.After(q, a, nil) })
 	t := ns.newTally(&q.Request)
@@ -84,7 +84,7 @@ func (ns *Nodes) Booked(c *Claim, q *request.Request) Tally {
 }
 
 // postpone makes the release q a pending release of node i, if that node is owed one.
-func (c *Claim) postpone(ctx context.Context, n *node.Node, i int, q request.Request) {
+func (c *Claim) postpone(ctx context.Context, n *node.Node, i int, q request.Spec) {
 	l := c.ledger(i)
 	q.SetEntry(l.MayHaveEntry())
 	pay(ctx, n, &q, l.Owed(&q))
@@ -92,7 +92,7 @@ func (c *Claim) postpone(ctx context.Context, n *node.Node, i int, q request.Req
 
 // pay makes n send the release q in the background until the debt is paid. The debt of a recurring value stays in the
 // ledger instead, where the next failed try of the call finds it.
-func pay(ctx context.Context, n *node.Node, q *request.Request, d ledger.Debt) {
+func pay(ctx context.Context, n *node.Node, q *request.Spec, d ledger.Debt) {
 	if !d.Paid() && q.Recurrence == request.Unique {
 		n.AddPending(ctx, q, d)
 	}
@@ -143,7 +143,7 @@ func (c *Claim) forgetStrays() {
 }
 
 // releaseStrays pays for each stray with the claim's last release q, now or when the stray ends.
-func (c *Claim) releaseStrays(ctx context.Context, q request.Request) {
+func (c *Claim) releaseStrays(ctx context.Context, q request.Spec) {
 	q.SetEntry(c.Queued)
 	a := &c.account
 	a.mu.Lock()

@@ -58,7 +58,7 @@ func noVote(req *pool.Request, a pool.Answer) error {
 //
 // The arguments t and r are the Tally and the Round of the acquire request. If more answers to that request arrive,
 // RaiseFence adds them to t. The returned set contains the nodes that had issued lower tokens.
-func (ns *Nodes) RaiseFence(ctx context.Context, c *Claim, q request.Request, t *Tally, r *Round) (raised Tally, behind quorum.Set) {
+func (ns *Nodes) RaiseFence(ctx context.Context, c *Claim, q request.Spec, t *Tally, r *Round) (raised Tally, behind quorum.Set) {
 	upToDate := t.upToDate(q.Fence)
 	if ns.Rule.Judge(quorum.Votes{Yes: upToDate}) == quorum.Won {
 		return Tally{Verdict: quorum.Won}, 0
@@ -116,7 +116,7 @@ func (t *Tally) upToDate(fence uint64) quorum.Set {
 
 // countLate counts an answer that has arrived after its round was decided. If the time of the round is over, countLate
 // records an error instead of the answer.
-func (t *Tally) countLate(a answer) {
+func (t *Tally) countLate(a nodeAnswer) {
 	if t.Counted(a.node) {
 		return
 	}

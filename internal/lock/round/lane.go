@@ -18,22 +18,22 @@ type Lanes []lane
 // were added, so a release never overtakes the acquire of the same lock. The goroutine ends when the queue is empty.
 type lane struct {
 	mu    sync.Mutex
-	busy  bool   // the goroutine is running; guarded by mu
-	queue []task // the next tasks of the goroutine; guarded by mu
-	idle  func() // see whenIdle; guarded by mu
+	busy  bool       // the goroutine is running; guarded by mu
+	queue []laneTask // the next tasks of the goroutine; guarded by mu
+	idle  func()     // see whenIdle; guarded by mu
 
 	// releasedValue is the lock value in the latest release that the node has confirmed. It is cleared when the node
 	// grants the lock again, because the new lock might have the same value. It is guarded by mu.
 	releasedValue string
 }
 
-// A task is a request that a lane sends to its node.
-type task struct {
+// A laneTask is a request that a lane sends to its node.
+type laneTask struct {
 	*Round
 	repair func() // sets a missing key; nil if the task is the request of the Round
 	done   func() // called after a release; nil for other requests
 
-	request *request.Request // that of the Round, behind the barrier of the node; nil for a repair
+	request *request.Spec // that of the Round, behind the barrier of the node; nil for a repair
 }
 
 var errNothingToRelease = pool.NotSent(errors.New("nothing to release: the lock was not acquired on this server"))
@@ -42,7 +42,7 @@ var errSlow = pool.NotSent(errors.New("not asked: it has not answered earlier re
 
 // repeatedBy reports whether a later task replaces this one, because both are tries of the same waiting client. An
 // extension also replaces an earlier one whose answer is no longer needed.
-func (t task) repeatedBy(later task) bool {
+func (t laneTask) repeatedBy(later laneTask) bool {
 	extends := t.q.Op == pool.Extend && later.q.Op == pool.Extend && t.repair == nil && later.repair == nil
 	return t.claim == later.claim && (t.q.Wait && later.q.Wait || extends && !t.q.Hard && t.need.load() == needsNothing)
 }

@@ -33,7 +33,7 @@ func (a *atomicNeed) store(n need) { a.value.Store(uint32(n)) }
 //
 // An acquire needs no further node once a quorum has answered, even if the vote is split. Otherwise, a hung minority
 // would delay each hand-over of a busy lock. Only a try with Decides lets the other nodes decide a split vote.
-func needOf(q *request.Request, t *Tally) (n need, fromSkipped bool) {
+func needOf(q *request.Spec, t *Tally) (n need, fromSkipped bool) {
 	answered := quorum.Votes{Yes: t.Votes.Yes | t.Other}
 	switch {
 	case q.Op != pool.Acquire:
@@ -90,7 +90,7 @@ func (r *Round) undecided(t *Tally) bool {
 
 // firstWait returns how long a round waits before it turns to the skipped nodes. That is a node timeout, but an
 // extension keeps half of its quorum timeout for their answers.
-func firstWait(q *request.Request) time.Duration {
+func firstWait(q *request.Spec) time.Duration {
 	if q.Op == pool.Extend && !q.Hard {
 		return min(q.Limits.Timeout, q.QuorumTimeout/2)
 	}

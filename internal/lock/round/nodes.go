@@ -21,7 +21,7 @@ type Nodes struct {
 	Scopes     scope.Clients // the context values that the clients of the nodes read
 
 	// Direct is true if there is only one node, and calls to its pool never block past their timeout. Requests then
-	// go directly to the node, instead of through a lane, unless they need one: see [request.Request.NeedsLane].
+	// go directly to the node, instead of through a lane, unless they need one: see [request.Spec.NeedsLane].
 	Direct bool
 }
 

@@ -11,12 +11,12 @@ import (
 )
 
 // restores reports whether the request q sets the key again after the answer a. It does not if the expiry is unknown.
-func (c *Claim) restores(q *request.Request, a pool.Answer) bool {
+func (c *Claim) restores(q *request.Spec, a pool.Answer) bool {
 	return q.Restore && a.State == pool.Absent && c.Owner.Holds() && c.Owner.Valid()
 }
 
 // restore sets the key again after the extension q, which began at the given time, has not found it.
-func (c *Claim) restore(ctx context.Context, n *node.Node, q *request.Request, start time.Time) (pool.Answer, error) {
+func (c *Claim) restore(ctx context.Context, n *node.Node, q *request.Spec, start time.Time) (pool.Answer, error) {
 	spent := time.Since(start)
 	again := q.Restoration().After(q, spent)
 	if q.Hard {
@@ -35,7 +35,7 @@ func (r *Round) repair(i int, setKey func()) {
 	l := &r.claim.Lanes[i]
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r.enqueue(i, task{Round: r, repair: setKey})
+	r.enqueue(i, laneTask{Round: r, repair: setKey})
 }
 
 // restore sets the key again on node i, which has lost it. It does nothing if the lock is no longer held. It runs in

@@ -24,11 +24,11 @@ import (
 type Round struct {
 	nodes   *Nodes
 	claim   *Claim
-	q       request.Request
-	start   time.Time   // when the round began; the node timeout counts from this time
-	answers chan answer // has room for every answer, so that a late answer does not block its goroutine
-	timer   *time.Timer // ends the wait for answers
-	slow    quorum.Set  // nodes that are not asked, because they are slow
+	q       request.Spec
+	start   time.Time       // when the round began; the node timeout counts from this time
+	answers chan nodeAnswer // has room for every answer, so that a late answer does not block its goroutine
+	timer   *time.Timer     // ends the wait for answers
+	slow    quorum.Set      // nodes that are not asked, because they are slow
 
 	need    atomicNeed
 	insists atomic.Bool // slow and unresponsive nodes are asked too
@@ -46,7 +46,7 @@ type Round struct {
 	ctx context.Context
 }
 
-type answer struct {
+type nodeAnswer struct {
 	round *Round
 	node  int
 	pool.Answer
@@ -56,7 +56,7 @@ type answer struct {
 // Ask sends q to the nodes. It returns their answers as soon as these answers decide whether the request has succeeded,
 // or when ctx ends. Requests that are still under way continue in the background, for about a node timeout, unless
 // they are awaited. WaitForRemaining waits for their answers. The Round is nil if q has needed no lane.
-func (ns *Nodes) Ask(ctx context.Context, c *Claim, q request.Request) (Tally, *Round) {
+func (ns *Nodes) Ask(ctx context.Context, c *Claim, q request.Spec) (Tally, *Round) {
 	if q.Final {
 		c.forgetStrays()
 	}
@@ -74,7 +74,7 @@ func (ns *Nodes) Ask(ctx context.Context, c *Claim, q request.Request) (Tally, *
 }
 
 // askAll implements Ask with a Round.
-func (ns *Nodes) askAll(ctx context.Context, c *Claim, q *request.Request) (Tally, *Round) {
+func (ns *Nodes) askAll(ctx context.Context, c *Claim, q *request.Spec) (Tally, *Round) {
 	r := ns.newRound(ctx, c, *q)
 	defer r.timer.Stop()
 	r.need.store(needsQuorum)
@@ -118,7 +118,7 @@ func (r *Round) decide(ctx context.Context, t *Tally) {
 }
 
 // askDirectly implements Ask for a single node. It needs no lane and no Round.
-func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q *request.Request) Tally {
+func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q *request.Spec) Tally {
 	if q.Awaited() {
 		barrier := ns.All[0].Barriers.Raise(q, make(chan struct{}))
 		defer barrier.Done()
@@ -140,7 +140,7 @@ func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q *request.Request) 
 }
 
 // askOnly sends q to a Locker's only node.
-func (c *Claim) askOnly(ctx context.Context, n *node.Node, q *request.Request) (pool.Answer, error) {
+func (c *Claim) askOnly(ctx context.Context, n *node.Node, q *request.Spec) (pool.Answer, error) {
 	if q.Op != pool.Release && ctx.Err() != nil {
 		return pool.Answer{}, pool.NotSent(ctx.Err())
 	}
@@ -200,7 +200,7 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 			return err, true
 		}
 	}
-	t := task{Round: r, request: &r.q}
+	t := laneTask{Round: r, request: &r.q}
 	if r.q.Op == pool.Release {
 		t.done = r.beginCleanup(i)
 	} else {
@@ -211,7 +211,7 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 }
 
 // enqueue adds t to the lane of node i. The caller holds the lane's mu.
-func (r *Round) enqueue(i int, t task) {
+func (r *Round) enqueue(i int, t laneTask) {
 	l := &r.claim.Lanes[i]
 	if n := len(l.queue); n > 0 && l.queue[n-1].repeatedBy(t) { // only the latest try needs to be sent
 		l.queue[n-1] = t
@@ -227,7 +227,7 @@ func (r *Round) enqueue(i int, t task) {
 }
 
 // work runs t, and then the other tasks in the lane of node i.
-func (l *lane) work(i int, t task) {
+func (l *lane) work(i int, t laneTask) {
 	stack.Reserve() // a request just fits: if larger frames make the stack grow again, free locks lose about 7 % of their rate
 	defer t.nodes.Background.End()
 	for {
@@ -244,7 +244,7 @@ func (l *lane) work(i int, t task) {
 }
 
 // do runs one task in the lane of node i.
-func (t task) do(i int) {
+func (t laneTask) do(i int) {
 	if t.repair != nil {
 		t.repair()
 		return
@@ -256,14 +256,14 @@ func (t task) do(i int) {
 	if t.ctx.Err() == nil || errors.Is(err, pool.ErrNoAnswer) { // a cancellation says nothing about the node
 		t.observe(t.ctx, i, err) // hooks must receive the error before the call can return it
 	}
-	t.answers <- answer{t.Round, i, a, err}
+	t.answers <- nodeAnswer{t.Round, i, a, err}
 	if err == nil && a.State == pool.Absent && t.recordMissingKey(i) {
 		t.restore(i)
 	}
 }
 
 // ask sends q, the request of a task, to node i, and records the result.
-func (r *Round) ask(i int, q *request.Request) (pool.Answer, error) {
+func (r *Round) ask(i int, q *request.Spec) (pool.Answer, error) {
 	l := &r.claim.Lanes[i]
 	l.mu.Lock()
 	err := r.reasonNotToSend(i)
@@ -293,7 +293,7 @@ func (r *Round) ask(i int, q *request.Request) (pool.Answer, error) {
 }
 
 // sendInLane sends q to node i from the goroutine of the node's lane.
-func (r *Round) sendInLane(i int, q *request.Request) (pool.Answer, error) {
+func (r *Round) sendInLane(i int, q *request.Spec) (pool.Answer, error) {
 	a, err := r.claim.ask(r.ctx, r.nodes.All[i], i, q, r)
 	if err != nil {
 		return a, err
@@ -311,7 +311,7 @@ func (r *Round) sendInLane(i int, q *request.Request) (pool.Answer, error) {
 }
 
 // ask sends q to node i, and keeps the ledger.
-func (c *Claim) ask(ctx context.Context, n *node.Node, i int, q *request.Request, caller node.Caller) (pool.Answer, error) {
+func (c *Claim) ask(ctx context.Context, n *node.Node, i int, q *request.Spec, caller node.Caller) (pool.Answer, error) {
 	switch {
 	case q.CleansUp():
 		return c.release(ctx, n, i, q, caller)
@@ -322,7 +322,7 @@ func (c *Claim) ask(ctx context.Context, n *node.Node, i int, q *request.Request
 }
 
 // acquire sends q to node i, and records the key or the queue entry that q may leave there.
-func (c *Claim) acquire(ctx context.Context, n *node.Node, i int, q *request.Request, caller node.Caller) (pool.Answer, error) {
+func (c *Claim) acquire(ctx context.Context, n *node.Node, i int, q *request.Spec, caller node.Caller) (pool.Answer, error) {
 	before := c.update(i, func(l ledger.Ledger) ledger.Ledger { return l.Asking(q) })
 	a, err := n.Ask(ctx, q, caller)
 	c.update(i, func(ledger.Ledger) ledger.Ledger { return before.After(q, a, err) })
@@ -330,7 +330,7 @@ func (c *Claim) acquire(ctx context.Context, n *node.Node, i int, q *request.Req
 }
 
 // release sends the release q to node i, and leaves the rest of the debt to the node's pending releases.
-func (c *Claim) release(ctx context.Context, n *node.Node, i int, q *request.Request, caller node.Caller) (pool.Answer, error) {
+func (c *Claim) release(ctx context.Context, n *node.Node, i int, q *request.Spec, caller node.Caller) (pool.Answer, error) {
 	l := c.ledger(i)
 	own := *q
 	own.SetEntry(l.MayHaveEntry())
@@ -358,14 +358,14 @@ func (c *Claim) release(ctx context.Context, n *node.Node, i int, q *request.Req
 // An extension with the restart guard or a new fencing token takes over a lock whose history is unknown. The key might
 // be outdated, on a replica that has missed the release and the next acquire. So the node first confirms that it has the
 // key, and then grants the lock like a reserved one. A node that the guard refuses does not prolong the key.
-func send(ctx context.Context, n *node.Node, q *request.Request, caller node.Caller) (pool.Answer, error) {
+func send(ctx context.Context, n *node.Node, q *request.Spec, caller node.Caller) (pool.Answer, error) {
 	if !q.Adopts() {
 		return n.Ask(ctx, q, caller)
 	}
 	return takeOver(ctx, n, q, caller)
 }
 
-func (ns *Nodes) newRound(ctx context.Context, c *Claim, q request.Request) *Round {
+func (ns *Nodes) newRound(ctx context.Context, c *Claim, q request.Spec) *Round {
 	room := len(ns.All)
 	if q.Fenced {
 		room *= 2 // for the answers to RaiseFence
@@ -375,7 +375,7 @@ func (ns *Nodes) newRound(ctx context.Context, c *Claim, q request.Request) *Rou
 		claim:   c,
 		q:       q,
 		start:   time.Now(), // the node timeout begins before the first command is sent
-		answers: make(chan answer, room),
+		answers: make(chan nodeAnswer, room),
 		timer:   time.NewTimer(firstWait(&q)), // also for drivers that exceed the timeout of the request
 		ctx:     ns.contextOf(ctx, &q),
 	}
@@ -383,7 +383,7 @@ func (ns *Nodes) newRound(ctx context.Context, c *Claim, q request.Request) *Rou
 
 // contextOf returns the context in which the lanes send q. Unlock passes its context on if the value recurs. So do all
 // calls to a Locker's only node, so that a try leaves the client's queue when its call ends.
-func (ns *Nodes) contextOf(ctx context.Context, q *request.Request) context.Context {
+func (ns *Nodes) contextOf(ctx context.Context, q *request.Spec) context.Context {
 	if q.Recurrence == request.Unlocking || ns.Direct {
 		return ctx
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // takeOver implements send for the first extension of a lock that another process has acquired.
-func takeOver(ctx context.Context, n *node.Node, q *request.Request, caller node.Caller) (pool.Answer, error) {
+func takeOver(ctx context.Context, n *node.Node, q *request.Spec, caller node.Caller) (pool.Answer, error) {
 	start := time.Now()
 	step := q.Confirmation()
 	a, err := n.Ask(ctx, &step, caller)

@@ -32,7 +32,7 @@ const (
 // Set the exported fields, and call Start. After that, a TopUp is safe for concurrent use.
 type TopUp struct {
 	Claim   *Claim
-	Request request.Request  // the extension whose Restoration sets the key
+	Request request.Spec     // the extension whose Restoration sets the key
 	Expires machine.Deadline // when the keys of the quorum expire
 	Machine machine.Machine  // the clock of Expires
 
@@ -41,8 +41,8 @@ type TopUp struct {
 
 	// mu guards the fields below.
 	mu      sync.Mutex
-	keyed   quorum.Set    // the nodes whose key is known to last as long as the lock
-	begun   []*node.TopUp // one for each node that has missed the round
+	keyed   quorum.Set       // the nodes whose key is known to last as long as the lock
+	begun   []*node.TopUpJob // one for each node that has missed the round
 	stopped bool
 }
 
@@ -164,7 +164,7 @@ func (u *TopUp) read(some quorum.Set, role node.Role) Tally {
 func (r *Round) askBesideLane(i int, role node.Role) {
 	n := r.nodes.All[i]
 	q := r.q.Behind(n.Barriers.Before(&r.q))
-	a := answer{round: r, node: i}
+	a := nodeAnswer{round: r, node: i}
 	if role != node.LastScout {
 		a.err = n.Unavailable(r.ctx, q)
 	}
@@ -179,7 +179,7 @@ func (u *TopUp) set(i int) (node.Progress, time.Duration) {
 	r := u.newRound(u.Request)
 	defer r.timer.Stop()
 	r.repair(i, func() {
-		a := answer{round: r, node: i}
+		a := nodeAnswer{round: r, node: i}
 		if left := u.left(); left >= time.Millisecond { // read after the wait in the lane
 			a.Answer, a.err = r.restoreFor(i, left)
 		}
@@ -195,7 +195,7 @@ func (u *TopUp) set(i int) (node.Progress, time.Duration) {
 }
 
 // newRound returns a round that needs no node. Its requests end by themselves, so its timer is for a pool that hangs.
-func (u *TopUp) newRound(q request.Request) *Round {
+func (u *TopUp) newRound(q request.Spec) *Round {
 	r := u.nodes.newRound(u.ctx, u.Claim, q)
 	r.timer.Reset(q.QuorumTimeout)
 	return r

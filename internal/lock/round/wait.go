@@ -55,18 +55,18 @@ func RemainingDeadline(timeout, elapsed time.Duration) time.Time {
 	return time.Now().Add(min(timeout, max(minRemainingWait, 2*elapsed)))
 }
 
-// A reason tells why the wait for an answer has ended.
-type reason int
+// A wakeUp tells why the wait for an answer has ended.
+type wakeUp int
 
 const (
-	answered reason = iota
+	answered wakeUp = iota
 	timedOut
 	ended
 )
 
 // next waits until an answer arrives, the timer fires, or ctx ends. If an answer has already arrived, next returns this
 // answer at once.
-func (r *Round) next(ctx context.Context) (answer, reason) {
+func (r *Round) next(ctx context.Context) (nodeAnswer, wakeUp) {
 	select {
 	case a := <-r.answers:
 		return a, answered
@@ -76,9 +76,9 @@ func (r *Round) next(ctx context.Context) (answer, reason) {
 	case a := <-r.answers:
 		return a, answered
 	case <-r.timer.C:
-		return answer{}, timedOut
+		return nodeAnswer{}, timedOut
 	case <-ctx.Done():
-		return answer{}, ended
+		return nodeAnswer{}, ended
 	}
 }
 

@@ -15,7 +15,7 @@ const maxHistories = 128
 // A history contains the state of all Registries with the same rule and the same Redis clients. It points to no client.
 type history struct {
 	rule    quorum.Rule
-	clients []*Client
+	clients []*Histories
 
 	last          atomic.Int64 // when Due last returned true, or was first called, in Unix nanoseconds
 	lastReporting atomic.Int64 // like last, for the callers that report conflicts
@@ -27,15 +27,15 @@ type history struct {
 	asking []atomic.Bool // for each node, whether a request is under way
 }
 
-// A Client stands for a Redis client. It stores the histories of the configurations that begin with this client. The zero
+// Histories stores the histories of the configurations that begin with one Redis client. The zero
 // value is ready for use.
-type Client struct {
+type Histories struct {
 	mu        sync.Mutex
 	histories []*history // the oldest first; guarded by mu
 }
 
 // historyOf returns the history of a configuration.
-func historyOf(rule quorum.Rule, all []*Client) *history {
+func historyOf(rule quorum.Rule, all []*Histories) *history {
 	if len(all) == 0 {
 		return new(history)
 	}

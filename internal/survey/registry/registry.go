@@ -59,7 +59,7 @@ type Conflict struct {
 //
 // If any pool is not a [pool.Registrar], the Registry registers nothing. A registration must list the names of all
 // nodes, and only a Registrar can report its name.
-func New(rule quorum.Rule, pools []pool.Pool, clients []*Client, unresponsive func(node int) bool, start func(task func())) *Registry {
+func New(rule quorum.Rule, pools []pool.Pool, clients []*Histories, unresponsive func(node int) bool, start func(task func())) *Registry {
 	r := &Registry{
 		rule: rule, nodes: make([]pool.Registrar, 0, len(pools)), unresponsive: unresponsive, start: start,
 		history: historyOf(rule, clients),

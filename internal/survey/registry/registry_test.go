@@ -429,9 +429,9 @@ func TestDue(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var pools []pool.Pool
-			var clients []*registry.Client
+			var clients []*registry.Histories
 			for range test.nodes {
-				pools, clients = append(pools, memory.New()), append(clients, new(registry.Client))
+				pools, clients = append(pools, memory.New()), append(clients, new(registry.Histories))
 			}
 			r := registry.New(quorum.Majority(quorum.First(test.nodes)), pools, clients, nil, nil)
 			for i, at := range test.at {
