@@ -156,7 +156,7 @@ func (m *Mutex) lockWithin(ctx context.Context, limit, spent time.Duration) (*ac
 	if maxWait != math.MaxInt64 {
 		maxWait = max(0, limit)
 	}
-	return m.lock(ctx, line.Budget{Tries: m.terms.Tries(maxWait), MaxWait: maxWait, Spent: spent, Askers: m.locker.poolSize.Askers()})
+	return m.acquireAndReport(ctx, line.Budget{Tries: m.terms.Tries(maxWait), MaxWait: maxWait, Spent: spent, Askers: m.locker.poolSize.Askers()})
 }
 
 // try tries to acquire the locks from the given index on, without waiting. A lock that the group has lost meanwhile also
@@ -234,7 +234,7 @@ func (g *group) releaseFrom(ctx context.Context, from int) {
 		}
 	}
 	releaseEach(ctx, held, func(ctx context.Context, k *renewedLock) error {
-		return k.mutex.unlock(ctx, k.acquisition, lease.Ending{})
+		return k.mutex.releaseAndReport(ctx, k.acquisition, lease.Ending{})
 	})
 }
 

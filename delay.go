@@ -38,8 +38,6 @@ var (
 // checkStartDelay returns an error if the start delay cannot keep its promise.
 func (m *Mutex) checkStartDelay() error {
 	switch {
-	case m.startDelay == 0:
-		return nil
 	case m.startDelay < m.terms.Expiry:
 		return badConfig("the start delay is %v: it must be at least the expiry, %v, and longer if a server has replicas", m.startDelay, m.terms.Expiry)
 	case m.locker.rehashes:

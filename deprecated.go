@@ -19,7 +19,7 @@ import (
 //
 // Deprecated: Use [Mutex.Lock], and limit the wait with [WithMaxWait].
 func (m *Mutex) LockContext(ctx context.Context) error {
-	return m.lockCall(ctx, m.limitedTries())
+	return m.trackCall(ctx, m.limitedTries())
 }
 
 // TryLockContext calls [Mutex.TryLock].
@@ -79,7 +79,7 @@ func (m *Mutex) Do(ctx context.Context, fn func(context.Context) error) (err err
 	if m.terms.Shared {
 		return m.reportFailure(call, m.clock(), false, m.failed(errSharedMutex))
 	}
-	l, err := m.lock(call, m.budget(m.limitedTries()))
+	l, err := m.acquireAndReport(call, m.budget(m.limitedTries()))
 	if err != nil {
 		return err
 	}

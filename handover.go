@@ -44,7 +44,7 @@ func (h *Held) Detach() (value string, err error) {
 	case k.unlocked:
 		return "", m.failed(errReleased)
 	default:
-		h.err = m.unlock(ctx, k.acquisition, lease.Ending{Retain: m.terms.Expiry, Successor: value, AfterWork: true})
+		h.err = m.releaseAndReport(ctx, k.acquisition, lease.Ending{Retain: m.terms.Expiry, Successor: value, AfterWork: true})
 	}
 	if h.err != nil {
 		return "", h.err
@@ -56,7 +56,7 @@ func (h *Held) Detach() (value string, err error) {
 func (m *Mutex) obtain(ctx context.Context) (*acquisition, error) {
 	given := m.Value()
 	if given == "" {
-		return m.lock(ctx, m.budget(m.tries()))
+		return m.acquireAndReport(ctx, m.budget(m.tries()))
 	}
 	start := m.clock()
 	l, err := m.takeOver(ctx, given)
@@ -73,7 +73,7 @@ func (m *Mutex) obtain(ctx context.Context) (*acquisition, error) {
 // changeValue gives the lock l a new value and its full expiry, and returns the lock with that value.
 func (m *Mutex) changeValue(ctx context.Context, l *acquisition, value string) (*acquisition, error) {
 	start := m.terms.Machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
-	if err := m.release(ctx, l, lease.Ending{Retain: m.terms.Expiry, Successor: value, AfterWork: true}); err != nil {
+	if err := m.stopWorkAndRelease(ctx, l, lease.Ending{Retain: m.terms.Expiry, Successor: value, AfterWork: true}); err != nil {
 		return nil, err
 	}
 	return m.setLatest(line.HeldLock{Lease: l.Lease.Successor(value, start)}, l.id), nil

@@ -183,7 +183,7 @@ func (m *Mutex) notifyLock(ctx context.Context, start time.Time, l *acquisition,
 	returned := false
 	defer func() {
 		if !returned { // a hook has panicked, so the caller never learns that it holds the lock
-			m.release(ctx, l, lease.Ending{AfterWork: true})
+			m.stopWorkAndRelease(ctx, l, lease.Ending{AfterWork: true})
 		}
 	}()
 	m.notify(ctx, e)
@@ -237,7 +237,7 @@ func (m *Mutex) notifyDegraded(ctx context.Context, l *acquisition) {
 	}
 }
 
-// An hookObserver receives the events of a Mutex's engine. It is a type of its own, so that its methods stay out of the API.
+// A hookObserver receives the events of a Mutex's engine. It is a type of its own, so that its methods stay out of the API.
 type hookObserver struct{ mutex *Mutex }
 
 var _ lease.Observer = hookObserver{}

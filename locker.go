@@ -317,9 +317,7 @@ func (m *Mutex) keysToCheck(names []string) (keys []string) {
 // is closed. Its subscription then lasts for up to ten seconds, and after a failed dial, calls keep retrying. Call Close
 // before you close such a client.
 func (l *Locker) Close(ctx context.Context) error {
-	if ctx == nil {
-		ctx = context.Background()
-	}
+	ctx = orBackground(ctx)
 	l.closing.Do(func() { close(l.closed) })
 	l.line.Close()
 	l.guards.Close()

@@ -117,19 +117,18 @@ func (m *Mutex) Fence() uint64 {
 // If the Mutex already holds the lock, Lock waits until the lock is released or expires. With [WithPermits], a Mutex
 // holds or waits for one permit at a time, and further calls return ErrConfig.
 func (m *Mutex) Lock(ctx context.Context) error {
-	return m.lockCall(ctx, m.tries())
+	return m.trackCall(ctx, m.tries())
 }
 
 // TryLock acquires the lock like [Mutex.Lock], but does not wait. It returns [ErrTaken] if another client holds the
 // lock, and [ErrNoQuorum] if too few servers answer. If ctx has ended, the error matches the error of ctx.
 func (m *Mutex) TryLock(ctx context.Context) error {
-	return m.lockCall(ctx, 1)
+	return m.trackCall(ctx, 1)
 }
 
-// lockCall implements Lock and TryLock.
-func (m *Mutex) lockCall(ctx context.Context, tries int) error {
-	// Count this call as running before m.acquire checks whether the Locker is closed, so that Close waits for it.
-	m.locker.background.Begin()
+// trackCall runs Lock or TryLock as a call that Close waits for, and that stops reading ctx when it returns.
+func (m *Mutex) trackCall(ctx context.Context, tries int) error {
+	m.locker.background.Begin() // before admit checks whether the Locker is closed
 	defer m.locker.background.End()
 	call := m.locker.begin(ctx)
 	defer call.End()
@@ -139,38 +138,26 @@ func (m *Mutex) lockCall(ctx context.Context, tries int) error {
 	if m.startDelay != 0 {
 		return m.reportFailure(call, m.clock(), false, m.failed(errDelayOnMutex))
 	}
-	_, err := m.lock(call, m.budget(tries))
+	_, err := m.acquireAndReport(call, m.budget(tries))
 	return err
 }
 
-// lock acquires the lock, and calls the hooks. The caller counts as a task of the background group.
-func (m *Mutex) lock(ctx context.Context, limits line.Budget) (*acquisition, error) {
+// acquireAndReport checks the options, acquires the lock, and calls the hooks. Do, Lead and Hold join the path of Lock here.
+// The caller counts as a task of the background group.
+func (m *Mutex) acquireAndReport(ctx context.Context, budget line.Budget) (*acquisition, error) {
 	start := m.clock()
-	l, waited, err := m.acquire(ctx, limits)
-	if err != nil {
-		scope.WaitForCleanup(ctx)
-		return nil, m.reportFailure(ctx, start, waited, err)
-	}
-	m.notifyLock(ctx, start, l, waited, nil)
-	return l, nil
-}
-
-// acquire acquires the lock. It also reports whether the call had to wait.
-func (m *Mutex) acquire(ctx context.Context, limits line.Budget) (l *acquisition, waited bool, err error) {
-	if !limits.Resumes() { // otherwise the call was admitted earlier, and must name the silent nodes if ctx has ended
+	if !budget.Resumes() { // otherwise the call was admitted earlier, and must name the silent nodes if ctx has ended
 		if err := m.admit(ctx); err != nil {
-			return nil, false, err
+			return nil, m.reportAcquire(ctx, start, nil, false, err)
 		}
 	}
 	if m.terms.Permits > 1 {
-		if err := m.beginSeeking(limits.Tries); err != nil {
-			return nil, false, m.failed(err)
-		}
-		defer m.endSeeking()
+		l, waited, err := m.acquirePermit(ctx, budget)
+		return l, m.reportAcquire(ctx, start, l, waited, err)
 	}
-	result := m.locker.line.Acquire(ctx, &m.engine, limits)
-	l, err = m.accept(result)
-	return l, result.Waited, err
+	result := m.locker.line.TryOrWait(ctx, &m.engine, budget)
+	l, err := m.accept(result)
+	return l, m.reportAcquire(ctx, start, l, result.Waited, err)
 }
 
 // Extend resets the lock's time to live to the full expiry. It returns nil if a quorum of the servers still had the
@@ -198,13 +185,14 @@ func (m *Mutex) Extend(ctx context.Context) error { return m.extendCall(ctx, lea
 func (m *Mutex) Unlock(ctx context.Context) error {
 	call := m.locker.begin(ctx)
 	defer call.End()
-	return m.unlock(call, m.current(), lease.Ending{})
+	return m.releaseAndReport(call, m.current(), lease.Ending{})
 }
 
-// unlock releases the lock, and calls the hooks.
-func (m *Mutex) unlock(ctx context.Context, l *acquisition, ending lease.Ending) error {
+// releaseAndReport releases the lock, and calls the hooks.
+func (m *Mutex) releaseAndReport(ctx context.Context, l *acquisition, ending lease.Ending) error {
 	start := m.clock()
-	err := setOp(pool.Release, m.release(ctx, l, ending))
+	err := m.stopWorkAndRelease(ctx, l, ending)
+	err = setOp(pool.Release, err)
 	if ending.AfterWork && len(m.hooks) > 0 { // the caller's context may have ended, but the hooks have work to do
 		ctx = context.WithoutCancel(scope.Caller(ctx))
 	}
@@ -215,8 +203,8 @@ func (m *Mutex) unlock(ctx context.Context, l *acquisition, ending lease.Ending)
 	return err
 }
 
-// release stops the work under the lock l, and then releases or retains the lock.
-func (m *Mutex) release(ctx context.Context, l *acquisition, ending lease.Ending) error {
+// stopWorkAndRelease stops the work under the lock l, and then releases or retains the lock.
+func (m *Mutex) stopWorkAndRelease(ctx context.Context, l *acquisition, ending lease.Ending) error {
 	if err := m.releasable(l); err != nil {
 		return m.failed(err)
 	}
@@ -235,7 +223,8 @@ func (m *Mutex) release(ctx context.Context, l *acquisition, ending lease.Ending
 		}
 	}
 	defer waitForCleanupIfEnded(ctx)
-	return m.errorOf(m.locker.line.Release(ctx, &m.engine, l.HeldLock, ending))
+	failure := m.locker.line.ReleaseAndWakeNext(ctx, &m.engine, l.HeldLock, ending)
+	return m.errorOf(failure)
 }
 
 // admit returns an error if a call with the given context must not try to acquire the lock.
@@ -281,7 +270,10 @@ func (m *Mutex) problem() error {
 	if err := m.check(); err != nil {
 		return err
 	}
-	return m.checkStartDelay()
+	if m.startDelay != 0 {
+		return m.checkStartDelay()
+	}
+	return nil
 }
 
 // unusable returns an error if a configuration problem, such as a nil pool, affects every method of m. It does not

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 
+	"github.com/redlatch/redlatch/internal/lock/line"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -64,6 +65,17 @@ func (m *Mutex) checkPermits() error {
 		return badConfig("WithValue applies to a plain lock, not to a permit")
 	}
 	return nil
+}
+
+// acquirePermit acquires one permit. It also reports whether the call had to wait.
+func (m *Mutex) acquirePermit(ctx context.Context, budget line.Budget) (l *acquisition, waited bool, err error) {
+	if err := m.beginSeeking(budget.Tries); err != nil {
+		return nil, false, m.failed(err)
+	}
+	defer m.endSeeking()
+	result := m.locker.line.AcquirePermit(ctx, &m.engine, budget)
+	l, err = m.accept(result)
+	return l, result.Waited, err
 }
 
 // beginSeeking returns an error unless a call with so many tries may acquire a permit.

@@ -113,10 +113,10 @@ func (k *renewedLock) release(ctx context.Context, retain time.Duration) error {
 	case k.lost:
 		over, cancel := context.WithCancel(ctx)
 		cancel()
-		m.unlock(over, k.acquisition, lease.Ending{}) // does not wait for nodes that do not answer
+		m.releaseAndReport(over, k.acquisition, lease.Ending{}) // does not wait for nodes that do not answer
 		return nil
 	}
-	err := m.unlock(ctx, k.acquisition, lease.Ending{Retain: retain, AfterWork: true})
+	err := m.releaseAndReport(ctx, k.acquisition, lease.Ending{Retain: retain, AfterWork: true})
 	if errors.Is(err, ErrLost) && !k.hasReportedLoss() { // see showsLoss
 		return nil
 	}

@@ -16,6 +16,29 @@ func (c *conversation) eval(s *Script, args []any) (any, error) {
 	return c.replyTo(cmd, c.send(cmd.args))
 }
 
+// buildScript returns the first command of a request that needs a script, for the keys k. The command leaves out the optional
+// helper keys that the server has recently refused.
+func (c *conversation) buildScript(k *lockKeys) prepared {
+	c.PrepareRetain()
+	if k.queue == nil || c.redis.refusals.Recent(c.Name) {
+		c.noQueue = true
+		c.queueRefused = k.queue != nil && c.redis.refusals.Moving(c.Name)
+	}
+	if c.redis.refusals.refusesBooking(c.Name) {
+		c.Booking = 0
+	}
+	if c.Pass != nil && !c.mayPass() {
+		c.Pass = nil
+	}
+	wanted := c.helpers()
+	if c.noQueue {
+		wanted &^= withQueue
+	}
+	cmd := c.prepare(c.command(k, wanted, c.bookingWords(wanted)))
+	cmd.helpers = wanted
+	return cmd
+}
+
 // prepare returns the command that runs a script, usually by its hash. With a busy client, a request
 // may have time for only one command. Once the server has missed a script, requests therefore begin
 // with the whole script until one of them has a reply.

@@ -122,25 +122,9 @@ func (c *conversation) build() (prepared, error) {
 		return prepared{}, errGuardOnRing
 	}
 	k := c.redis.keys.of(c.Name)
-	if c.Op == Acquire && !c.Wait && !c.Explain && required == 0 {
+	plainTry := c.Op == Acquire && !c.Wait && !c.Explain && required == 0
+	if plainTry { // Exclusion: the server sets the key only if no other client has it (S1)
 		return prepared{args: []any{"SET", k.lock, c.Value, "NX", "PX", c.milliseconds()}}, nil
 	}
-	c.PrepareRetain()
-	if k.queue == nil || c.redis.refusals.Recent(c.Name) {
-		c.noQueue = true
-		c.queueRefused = k.queue != nil && c.redis.refusals.Moving(c.Name)
-	}
-	if c.redis.refusals.refusesBooking(c.Name) {
-		c.Booking = 0
-	}
-	if c.Pass != nil && !c.mayPass() {
-		c.Pass = nil
-	}
-	wanted := c.helpers()
-	if c.noQueue {
-		wanted &^= withQueue
-	}
-	cmd := c.prepare(c.command(k, wanted, c.bookingWords(wanted)))
-	cmd.helpers = wanted
-	return cmd, nil
+	return c.buildScript(k), nil
 }

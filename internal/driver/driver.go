@@ -24,8 +24,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Start is like [pool.Redis.Start].
-func (n *Node) Start(ctx context.Context, req pool.Request, wait time.Duration) (pool.Answer, func(context.Context) (pool.Answer, error)) {
+// StartWithRecovery is like [pool.Redis.Start], and passes the error of a request to the node's [Recovery].
+func (n *Node) StartWithRecovery(ctx context.Context, req pool.Request, wait time.Duration) (pool.Answer, func(context.Context) (pool.Answer, error)) {
 	a, finish := n.Redis.Start(ctx, &req, wait)
 	if finish == nil {
 		return a, nil
@@ -67,16 +67,20 @@ func (s *Sender) Do(ctx context.Context, timeout time.Duration, args ...any) (re
 	if err := ctx.Err(); err != nil {
 		return nil, false, pool.NotSent(err)
 	}
-	return s.start(ctx, timeout, args).finish(ctx)
+	c := s.newCall(ctx, timeout, args)
+	c.goroutine.Spawn(c.Began, (*clientTask)(c))
+	return c.finish(ctx)
 }
 
-// Start implements [pool.Starter].
+// Start implements [pool.Starter]. It passes the command to a goroutine, and waits for a prompt reply.
 func (s *Sender) Start(ctx context.Context, timeout, wait time.Duration, args []any) (any, pool.Finish) {
 	if ctx.Err() != nil {
 		return nil, postpone(s.Do, timeout, args)
 	}
-	c := s.start(ctx, timeout, args)
-	if c.goroutine.WaitFor(ctx, min(wait, c.promptFor())) && c.err == nil && !c.resent {
+	c := s.newCall(ctx, timeout, args)
+	c.goroutine.Spawn(c.Began, (*clientTask)(c))
+	prompt := c.goroutine.WaitFor(ctx, min(wait, c.promptFor()))
+	if prompt && c.err == nil && !c.resent {
 		return c.reply, nil
 	}
 	return nil, c.finish
@@ -85,14 +89,14 @@ func (s *Sender) Start(ctx context.Context, timeout, wait time.Duration, args []
 // ReadTimeout implements [Batcher] for a driver that does not know the timeout of its client.
 func (s *Sender) ReadTimeout() time.Duration { return assumedReadTimeout }
 
-func (s *Sender) start(ctx context.Context, timeout time.Duration, args []any) *ClientCall {
+// newCall returns the ClientCall for a command that begins now.
+func (s *Sender) newCall(ctx context.Context, timeout time.Duration, args []any) *ClientCall {
 	c := &ClientCall{Outgoing: Outgoing{Args: args}, Began: time.Now(), Timeout: cmp.Or(timeout, aside.Forever), sender: s}
 	var deadline time.Time
 	if timeout != 0 {
 		deadline = c.Began.Add(timeout)
 	}
 	c.Context.init(ctx, deadline)
-	c.goroutine.Start(c.Began, (*clientTask)(c))
 	return c
 }
 
@@ -107,7 +111,7 @@ func postpone(do func(context.Context, time.Duration, ...any) (any, bool, error)
 // A clientTask is the work of the goroutine of a ClientCall.
 type clientTask ClientCall
 
-// Run implements [aside.Task].
+// Run implements [aside.Task]. It sends the command through the client library, and keeps the result for the caller.
 func (t *clientTask) Run() {
 	t.reply, t.resent, t.err = t.sender.Send((*ClientCall)(t))
 	if t.phase.Swap(returned) == connected {

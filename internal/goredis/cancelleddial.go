@@ -17,19 +17,19 @@ import (
 // redialPause is about as long as a dial with TLS takes to a distant server.
 const redialPause = 50 * time.Millisecond
 
-// sendPastCancelledDials is like sendAlone, but repeats a release that has only met the cancelled dial of another command.
-func (c *commander) sendPastCancelledDials(call *driver.ClientCall) (reply any, resent bool, err error) {
-	for {
-		reply, resent, err = c.sendAlone(call)
-		if !isCancelledDial(err) || driver.RoleOf(call.Args) != role.Releases {
-			return reply, resent, err
-		}
+// repeatAfterCancelledDial is called when a command has failed with the given results. It repeats a release that has only met
+// the cancelled dial of another command, and returns the results of the last attempt.
+func (c *commander) repeatAfterCancelledDial(call *driver.ClientCall, resent bool, err error) (any, bool, error) {
+	var reply any
+	for isCancelledDial(err) && driver.RoleOf(call.Args) == role.Releases {
 		select {
 		case <-call.Context.Done():
-			return reply, resent, err
+			return nil, resent, err
 		case <-time.After(redialPause):
 		}
+		reply, resent, err = c.sendAlone(call)
 	}
+	return reply, resent, err
 }
 
 // isCancelledDial reports whether a cancelled dial has kept a command from being sent.

@@ -20,3 +20,9 @@ func (c *commander) Detour() pool.Commander {
 
 // Idle implements [pool.Commander].
 func (d *detour) Idle() int { return d.commander.Idle() }
+
+// sendAlone sends a command outside the pipelines of an AutoPipeliner.
+func (c *commander) sendAlone(call *driver.ClientCall) (reply any, resent bool, err error) {
+	send, m := c.prepareAlone(call)
+	return c.callClient(call, send, m)
+}

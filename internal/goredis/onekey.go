@@ -17,6 +17,15 @@ func severalKeys(args []any) bool {
 	return keys > 1
 }
 
+// sendPipelined sends a SET NX or a script through the pipelines of an AutoPipeliner, unless it must stay out of them.
+func (c *commander) sendPipelined(call *driver.ClientCall) (reply any, resent bool, err error) {
+	args := c.client.arguments(call.Args)
+	if c.client.ClusterPipelines && severalKeys(args) {
+		return c.sendAlone(call)
+	}
+	return c.callClient(call, c.client.Pipelined(&call.Context, args), nil)
+}
+
 var handover = pool.Scripts()["handover"]
 
 // withOneKey returns a [conventional] release in the form with a single key: see uncontended.lua. It returns other commands

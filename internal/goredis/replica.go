@@ -18,7 +18,7 @@ func (c Client) dropsConnection(err error) bool {
 // leaveReplica makes go-redis close its connection to a replica, if the command args has failed with a READONLY error
 // that go-redis might have missed. Go-redis recognizes the reply to the next write, which by default uses the same connection.
 func (c *commander) leaveReplica(ctx context.Context, args []any, err error) {
-	if err != nil && driver.ReadOnly(c.client.refusal(err)) && !c.client.dropsConnection(err) && !c.Paused() {
+	if driver.ReadOnly(c.client.refusal(err)) && !c.client.dropsConnection(err) && !c.Paused() {
 		_, send := c.client.Command(ctx, conventional(driver.EmptyWrite(args)))
 		send()
 	}

@@ -35,7 +35,7 @@ func (r Reader) ask(ctx context.Context, n *node.Node, name string) (pool.Answer
 		Request: pool.Request{Op: pool.Check, Name: name, Value: "read"},
 		Limits:  r.Limits,
 	}
-	return n.AskVia(context.WithoutCancel(ctx), reading{p}, q, caller{ctx})
+	return n.SendVia(context.WithoutCancel(ctx), reading{p}, q, caller{ctx})
 }
 
 // Scan returns the entries of all locks whose names begin with prefix, by name.

@@ -39,8 +39,9 @@ type Traits struct {
 }
 
 // A RequestStarter is a bounded pool that can send a request without waiting for its end: see [pool.Redis.Start].
+// As with Ask, a driver helps its client to recover if the request fails.
 type RequestStarter interface {
-	Start(ctx context.Context, req pool.Request, wait time.Duration) (a pool.Answer, finish func(context.Context) (pool.Answer, error))
+	StartWithRecovery(ctx context.Context, req pool.Request, wait time.Duration) (a pool.Answer, finish func(context.Context) (pool.Answer, error))
 }
 
 // A LateSender watches a client that can send a command after Ask has returned.

@@ -18,8 +18,8 @@ func (l *link) Traits() traits.Traits {
 	return t
 }
 
-// Start imitates [pool.Redis.Start].
-func (l *link) Start(ctx context.Context, req pool.Request, wait time.Duration) (pool.Answer, func(context.Context) (pool.Answer, error)) {
+// StartWithRecovery imitates [pool.Redis.Start].
+func (l *link) StartWithRecovery(ctx context.Context, req pool.Request, wait time.Duration) (pool.Answer, func(context.Context) (pool.Answer, error)) {
 	parent := &scope.Hedging{Values: ctx}
 	own, cancel := context.WithCancel(parent)
 	if end, ok := ctx.Deadline(); ok {

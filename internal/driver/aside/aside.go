@@ -23,7 +23,7 @@ type Task interface {
 }
 
 // A Goroutine runs a Task in a separate goroutine. It is [Run] in separate steps, for a caller that embeds it to save
-// allocations. The zero value is ready for one call of Start. One goroutine at a time may use a Goroutine.
+// allocations. The zero value is ready for one call of Spawn. One goroutine at a time may use a Goroutine.
 type Goroutine struct {
 	task   Task
 	state  atomic.Int32
@@ -38,29 +38,30 @@ const (
 	abandoned
 )
 
-// Start starts the task at the time now.
-func (c *Goroutine) Start(now time.Time, task Task) {
-	c.task, c.bell = task, takeBell(now)
-	go c.run()
+// Spawn starts the task at the time now.
+func (g *Goroutine) Spawn(now time.Time, task Task) {
+	g.task, g.bell = task, takeBell(now)
+	go g.runAndRing()
 }
 
-func (c *Goroutine) run() {
+// runAndRing runs the task, and wakes the caller unless it has stopped waiting.
+func (g *Goroutine) runAndRing() {
 	stack.Reserve()
-	c.task.Run()
-	if c.state.CompareAndSwap(running, returned) {
-		c.bell.ring()
+	g.task.Run()
+	if g.state.CompareAndSwap(running, returned) {
+		g.bell.ring()
 	} else {
-		c.task.Late()
+		g.task.Late()
 	}
 }
 
 // WaitFor waits until the task has returned, ctx is done, or the duration d has passed. It reports whether the task has
 // returned. Any wait but the first can end early.
-func (c *Goroutine) WaitFor(ctx context.Context, d time.Duration) bool {
-	if c.waited && c.Returned() {
+func (g *Goroutine) WaitFor(ctx context.Context, d time.Duration) bool {
+	if g.waited && g.Returned() {
 		return true
 	}
-	b, rung := c.bell, true
+	b, rung := g.bell, true
 	b.ringAfter(d)
 	if done := ctx.Done(); done == nil {
 		<-b.rung
@@ -71,22 +72,22 @@ func (c *Goroutine) WaitFor(ctx context.Context, d time.Duration) bool {
 			rung = false
 		}
 	}
-	if b.timer.Stop() && rung && !c.waited { // so the task has rung, and no later wait uses the bell
+	if b.timer.Stop() && rung && !g.waited { // so the task has rung, and no later wait uses the bell
 		b.putBack()
 	}
-	c.waited = true
-	return c.Returned()
+	g.waited = true
+	return g.Returned()
 }
 
 // Await waits until the task has returned, or the duration d has passed.
-func (c *Goroutine) Await(d time.Duration) {
-	for end := time.Now().Add(d); d > 0 && !c.WaitFor(context.Background(), d); {
+func (g *Goroutine) Await(d time.Duration) {
+	for end := time.Now().Add(d); d > 0 && !g.WaitFor(context.Background(), d); {
 		d = time.Until(end)
 	}
 }
 
 // Abandon records that the caller has stopped waiting. It returns false if the task has already returned.
-func (c *Goroutine) Abandon() bool { return c.state.CompareAndSwap(running, abandoned) }
+func (g *Goroutine) Abandon() bool { return g.state.CompareAndSwap(running, abandoned) }
 
 // Returned reports whether the task has returned.
-func (c *Goroutine) Returned() bool { return c.state.Load() == returned }
+func (g *Goroutine) Returned() bool { return g.state.Load() == returned }

@@ -24,12 +24,12 @@ func TestBellRingsOnlyForItsCall(t *testing.T) {
 			for i := range 300 {
 				var first, second Goroutine
 				done, open := make(gated), make(gated)
-				first.Start(time.Now(), done)
+				first.Spawn(time.Now(), done)
 				go close(done)
 				first.WaitFor([]context.Context{t.Context(), cancelled}[i%2], time.Duration(i%3)*time.Microsecond)
 				for !first.WaitFor(t.Context(), time.Hour) { // a later wait can end early
 				}
-				second.Start(time.Now(), open)
+				second.Spawn(time.Now(), open)
 				go close(open)
 				if !second.WaitFor(t.Context(), time.Hour) {
 					t.Error("WaitFor returned before its task")
@@ -44,7 +44,7 @@ func TestBellRingsOnlyForItsCall(t *testing.T) {
 func TestBellsStayOutOfBubbles(t *testing.T) {
 	call := func(t *testing.T, d time.Duration, task gated) bool {
 		var c Goroutine
-		c.Start(time.Now(), task)
+		c.Spawn(time.Now(), task)
 		return c.WaitFor(t.Context(), d)
 	}
 	open := make(gated)

@@ -10,7 +10,7 @@ import (
 // to the "late" function.
 func Run[T any](ctx context.Context, call func() (T, error), late func(T)) (T, error) {
 	f := &function[T]{call: call, late: late}
-	f.Start(time.Now(), f)
+	f.Spawn(time.Now(), f)
 	if !f.WaitFor(ctx, Forever) && f.Abandon() {
 		var none T
 		return none, ctx.Err()

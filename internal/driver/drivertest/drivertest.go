@@ -251,7 +251,7 @@ func ask(ctx context.Context, node pool.Pool, req pool.Request) (pool.Answer, er
 	if !ok || req.Name[len(req.Name)-1]%2 == 0 {
 		return node.Ask(ctx, req)
 	}
-	a, finish := starter.Start(ctx, req, time.Second)
+	a, finish := starter.StartWithRecovery(ctx, req, time.Second)
 	if finish != nil {
 		return finish(ctx)
 	}

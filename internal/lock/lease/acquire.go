@@ -57,10 +57,10 @@ func (l *Lease) Join(ctx context.Context, t Try, e Entry) Outcome {
 	l.claim.Queued = true
 	l.reused = true
 	l.jumped = e.JumpsQueue
-	return l.ask(ctx, &q)
+	return l.TryOnce(ctx, q)
 }
 
-// Reuse records that the client keeps the value of a failed Acquire for [Lease.Join].
+// Reuse records that the client keeps the value of a failed plain try for [Lease.Join].
 func (l *Lease) Reuse() { l.reused = true }
 
 // TakeOver tries once to extend a lock that another client has acquired. If the try wins, the lease is held.
@@ -69,7 +69,7 @@ func (k *Lock) TakeOver(ctx context.Context, value string) (*Lease, Outcome) {
 	l.inherited = true
 	k.keepLanes(l) // a further try has the same value
 	q := l.takeoverRequest()
-	o := l.ask(ctx, &q)
+	o := l.TryOnce(ctx, q)
 	if o.Gone() {
 		o.Failure = failedVote(ctx, &o.Tally, Lost)
 		l.undoTakeOver(ctx, &q, &o)
@@ -89,9 +89,6 @@ func (l *Lease) undoTakeOver(ctx context.Context, q *request.Spec, o *Outcome) {
 // raiseFence makes sure that every later holder receives a greater fencing token than l has. The argument o is the
 // outcome of the request that a quorum has granted.
 func (l *Lease) raiseFence(ctx context.Context, o *Outcome, until machine.Deadline) *Failure {
-	if l.fence == 0 {
-		return nil
-	}
 	limits := o.Limits.WithTimeout(l.lock.Timeout())
 	t, behind := l.lock.Nodes.RaiseFence(ctx, &l.claim, l.extendRequest(limits, 0, true), &o.Tally, o.vote)
 	switch {

@@ -39,7 +39,7 @@ func (l *Lease) Extend(ctx context.Context, start time.Time, limits request.Limi
 		guard = k.Guard
 	}
 	until := k.validUntil(start)
-	t, vote := k.Nodes.Ask(ctx, &l.claim, l.extendRequest(limits, guard, !old.Passed(start)))
+	t, vote := k.Nodes.CollectVotes(ctx, &l.claim, l.extendRequest(limits, guard, !old.Passed(start)))
 	if t.Verdict != quorum.Won {
 		if t.Gone() {
 			l.stopTopUp()
@@ -104,7 +104,7 @@ func (l *Lease) prolong(start time.Time, until machine.Deadline, by Arbiter) *Fa
 
 // Check returns nil if a quorum of the nodes has the key with the value of l. It does not check the clock.
 func (l *Lease) Check(ctx context.Context) *Failure {
-	t, _ := l.lock.Nodes.Ask(ctx, &l.claim, l.checkRequest())
+	t, _ := l.lock.Nodes.CollectVotes(ctx, &l.claim, l.checkRequest())
 	if t.Verdict == quorum.Won {
 		return nil
 	}

@@ -54,38 +54,38 @@ type Lease struct {
 	topUp *round.TopUp // for the nodes that have missed that request; nil with a single node
 }
 
-// Acquire asks the nodes for the lock, without joining a wait queue.
-func (l *Lease) Acquire(ctx context.Context, t Try) Outcome {
-	q := l.tryRequest(t)
-	return l.ask(ctx, &q)
-}
-
-// ask sends q, and holds the lock if a quorum grants it in time.
-func (l *Lease) ask(ctx context.Context, q *request.Spec) (o Outcome) {
+// TryOnce sends q, which asks for the lock, and judges the grant. The lease is held if a quorum has granted the lock before
+// its validity has ended. This is the algorithm of Redlock, and also that of a single node.
+func (l *Lease) TryOnce(ctx context.Context, q request.Spec) (o Outcome) {
 	k := l.lock
-	start := l.now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
+	start := l.now() // Exclusion: read before sending, so that the lock expires here earlier than on the nodes (S3)
 	until := k.validUntil(start)
-	o.Tally, o.vote = k.Nodes.Ask(ctx, &l.claim, *q)
+	o.Tally, o.vote = k.Nodes.CollectVotes(ctx, &l.claim, q)
 	now := l.now() // read after the last answer
 	o.Elapsed = now.Sub(start)
 	o.Limits = q.Limits
+
 	switch {
-	case o.Verdict != quorum.Won:
+	case o.Verdict != quorum.Won: // Exclusion: any two quorums share a node (S6)
 		o.Failure = k.refusal(ctx, &o.Tally)
 		o.Permanent = k.Nodes.Permanent(&o.Tally)
-	case until.Passed(now), k.prefersRetry(q, o.Elapsed): // the validity is over (S6), or nearly so
+	case until.Passed(now), // Exclusion: the keys may have expired (S6)
+		k.prefersRetry(&q, o.Elapsed):
 		o.Failure = grantedTooLate()
 	default:
 		l.next = o.Next()
 		l.inDemand = l.next != ""
 		l.fence = o.Fence()
-		o.Failure = l.raiseFence(ctx, &o, until)
+		if l.fence != 0 {
+			o.Failure = l.raiseFence(ctx, &o, until)
+		}
 	}
 	o.Won = o.Failure == nil
 	if o.Won {
 		l.hold(start, now, until)
 		l.startTopUp(o.vote, start)
 	}
+
 	split := o.Votes.Yes != 0 && o.Other != 0
 	if o.Won || split {
 		k.Observer.Voted(ctx, start)
@@ -128,7 +128,7 @@ func (l *Lease) Release(ctx context.Context, e Ending, handOver bool) (r Release
 	nodes := l.lock.Nodes
 	r = Release{lease: l, ending: e, request: l.releaseRequest(e, handOver)}
 	r.Wait, r.Lingerer = nodes.Lingering(ctx, &r.request)
-	r.tally, r.vote = nodes.Ask(r.Wait, &l.claim, r.request)
+	r.tally, r.vote = nodes.CollectVotes(r.Wait, &l.claim, r.request)
 	if e.Successor != "" {
 		l.handOver = r.vote
 	}

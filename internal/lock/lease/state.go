@@ -10,7 +10,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A stage is a stage in the life of a Lease. It only rises.
+// A stage is a step in the life of a Lease. It only rises.
 type stage uint8
 
 const (

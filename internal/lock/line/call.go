@@ -41,20 +41,27 @@ func (l *Line) Try(ctx context.Context, lock *lease.Lock, last bool) AcquireResu
 	return c.result(failure)
 }
 
+// AcquirePermit is like [Line.TryOrWait] for a lock with permits. The budget has one try, or any number of them.
+func (l *Line) AcquirePermit(ctx context.Context, lock *lease.Lock, budget Budget) AcquireResult {
+	c := l.newCall(lock)
+	c.span = l.spanOf(ctx, lock.Key, 0)
+	return c.result(c.waitForPermit(ctx, c.permitRules(budget)))
+}
+
 // waitForLock waits for a plain lock. The last argument is the outcome of an earlier try with c.lease, or nil.
-func (c *call) waitForLock(ctx context.Context, limits Budget, first *lease.Outcome) AcquireResult {
-	c.spent = min(limits.Spent, c.lock.LongestWait())
+func (c *call) waitForLock(ctx context.Context, budget Budget, first *lease.Outcome) AcquireResult {
+	c.spent = min(budget.Spent, c.lock.LongestWait())
 	var elapsed time.Duration
 	if first != nil {
 		elapsed = first.Elapsed
 		c.record(first)
 	}
 	c.span = c.line.spanOf(ctx, c.lock.Key, elapsed)
-	c.end = time.Now().Add(limits.MaxWait - c.spent)
-	if limits.Tries == math.MaxInt {
+	c.end = time.Now().Add(budget.MaxWait - c.spent)
+	if budget.Tries == math.MaxInt {
 		c.lastTry = c.end
 	}
-	s := c.lockRules(limits)
+	s := c.lockRules(budget)
 	if c.lock.OnlyPolls() || first == nil && c.line.pollsFor(&s) {
 		return c.result(c.poll(ctx, s))
 	}
@@ -62,17 +69,17 @@ func (c *call) waitForLock(ctx context.Context, limits Budget, first *lease.Outc
 }
 
 // lockRules returns how the call waits for a plain lock.
-func (c *call) lockRules(limits Budget) waitRules {
+func (c *call) lockRules(budget Budget) waitRules {
 	k := c.lock
 	readers := 0
 	if k.Shared {
-		readers = min(maxReaderSeats, limits.Askers)
+		readers = min(maxReaderSeats, budget.Askers)
 	}
 	return waitRules{
 		Name:            k.Key,
 		Span:            c.span,
-		Tries:           limits.Tries,
-		MaxWait:         limits.MaxWait,
+		Tries:           budget.Tries,
+		MaxWait:         budget.MaxWait,
 		CustomDelays:    k.HasCustomDelays(),
 		KeepsValue:      k.GeneratesValues(),
 		Readers:         readers,
@@ -81,19 +88,19 @@ func (c *call) lockRules(limits Budget) waitRules {
 }
 
 // permitRules returns how the call waits for a permit.
-func (c *call) permitRules(limits Budget) waitRules {
+func (c *call) permitRules(budget Budget) waitRules {
 	k := c.lock
-	maxWait := limits.MaxWait
-	if limits.Tries == 1 {
+	maxWait := budget.MaxWait
+	if budget.Tries == 1 {
 		maxWait = 0
 	}
 	return waitRules{
 		Name:    k.Key,
 		Span:    c.span,
-		Tries:   limits.Tries,
+		Tries:   budget.Tries,
 		MaxWait: maxWait,
 		Permits: k.Permits,
-		Seats:   min(k.Permits, limits.Askers),
+		Seats:   min(k.Permits, budget.Askers),
 	}
 }
 
@@ -117,7 +124,7 @@ func (c *call) newLease() (failure *lease.Failure) {
 
 // acquire makes one try without joining a wait queue.
 func (c *call) acquire(ctx context.Context, t lease.Try) lease.Outcome {
-	o := c.lease.Acquire(ctx, c.timed(t))
+	o := c.lease.TryOnce(ctx, c.lease.TryRequest(c.timed(t)))
 	c.record(&o)
 	return o
 }

@@ -3,7 +3,7 @@
 // nodes. A plain lock has one seat, and a lock with permits has at most one for each permit. Readers have a queue of
 // their own, which has one seat until one of them acquires the lock.
 //
-// A call begins with [Line.Acquire]. [waiter.run] is the only loop that waits for a holder.
+// A call begins with [Line.TryOrWait]. [waiter.run] is the only loop that waits for a holder.
 // Each [kind] of waiting tells it when the next request is due.
 //
 // Invariant: when a goroutine stops waiting, it leaves all wait queues. If it has not acquired the lock, it also
@@ -56,7 +56,7 @@ func New(nodes *round.Nodes, clients []*Shared, closed <-chan struct{}) *Line {
 	return l
 }
 
-// Budget tells how long a call tries to acquire a lock.
+// A Budget tells how long a call tries to acquire a lock.
 type Budget struct {
 	Tries   int
 	MaxWait time.Duration
@@ -65,9 +65,9 @@ type Budget struct {
 }
 
 // Resumes reports whether the call begins to wait after a try that has reached no quorum.
-func (l Budget) Resumes() bool { return l.Spent > 0 && l.Tries > 1 }
+func (b Budget) Resumes() bool { return b.Spent > 0 && b.Tries > 1 }
 
-// A HeldLock is an acquired lock, with all that [Line.Release] needs.
+// A HeldLock is an acquired lock, with all that [Line.ReleaseAndWakeNext] needs.
 type HeldLock struct {
 	Lease  *lease.Lease
 	Ticket *lease.Ticket // nil for a plain lock
@@ -82,44 +82,37 @@ type AcquireResult struct {
 	Waited  bool
 }
 
-// Acquire blocks until the lock is acquired, a limit is reached, ctx has ended, or the Locker is closed. A lock with
-// permits has one try, or any number of them.
-func (l *Line) Acquire(ctx context.Context, lock *lease.Lock, limits Budget) AcquireResult {
+// TryOrWait makes one plain try for a lock that is probably free, and otherwise waits for the lock. It blocks until the lock
+// is acquired, the budget is used up, ctx has ended, or the Locker is closed.
+func (l *Line) TryOrWait(ctx context.Context, lock *lease.Lock, budget Budget) AcquireResult {
+	last := budget.Tries == 1
 	switch {
-	case lock.Permits > 1:
-		c := l.newCall(lock)
-		c.span = l.spanOf(ctx, lock.Key, 0)
-		return c.result(c.waitForPermit(ctx, c.permitRules(limits)))
-	case limits.Tries == 1 && lock.ResolvesSplitVotes():
+	case last && lock.ResolvesSplitVotes():
 		return l.Try(ctx, lock, true)
-	case limits.Resumes(), limits.Tries > 1 && l.skipsFirstTry(lock):
-		return l.newCall(lock).waitForLock(ctx, limits, nil)
+	case budget.Resumes(), budget.Tries > 1 && l.skipsFirstTry(lock):
+		return l.newCall(lock).waitForLock(ctx, budget, nil)
 	}
-	return l.tryFirst(ctx, lock, limits)
-}
 
-// tryFirst implements Acquire for a lock that is probably free. It begins with a plain SET NX.
-func (l *Line) tryFirst(ctx context.Context, lock *lease.Lock, limits Budget) AcquireResult {
 	first, failure := lock.New(0)
 	if failure != nil {
 		return AcquireResult{Failure: failure}
 	}
-	last := limits.Tries == 1
 	try := lease.Try{Explain: lock.Shared, Decides: last} // a reader runs a script in any case
 	if !last {
-		try.Left = limits.MaxWait
+		try.Left = budget.MaxWait
 	}
-	o := first.Acquire(ctx, try)
-	outOfTime := !o.Limits.Hard && o.Elapsed >= max(limits.MaxWait, o.Limits.QuorumTimeout)
-	switch {
-	case o.Won:
+	o := first.TryOnce(ctx, first.TryRequest(try))
+	if o.Won {
 		return AcquireResult{HeldLock: HeldLock{Lease: first}}
-	case last || o.Ended || o.Permanent, outOfTime:
+	}
+
+	outOfTime := !o.Limits.Hard && o.Elapsed >= max(budget.MaxWait, o.Limits.QuorumTimeout)
+	if last || o.Ended || o.Permanent || outOfTime {
 		return AcquireResult{Failure: first.Abort(ctx, &o)}
 	}
 	c := l.newCall(lock)
 	c.lease = first
-	return c.waitForLock(ctx, limits, &o)
+	return c.waitForLock(ctx, budget, &o)
 }
 
 // skipsFirstTry reports whether a call begins to wait at once. Waiting goroutines do not show that a reader must wait.
@@ -133,19 +126,15 @@ func (l *Line) busy(name string) bool {
 	return seen.contended.lasts() || seen.gap.lasts() || l.queue.has(name)
 }
 
-// Release releases or retains a lock after [lease.Lease.End], and passes the turn to the next client.
-func (l *Line) Release(ctx context.Context, lock *lease.Lock, g HeldLock, e lease.Ending) *lease.Failure {
+// ReleaseAndWakeNext releases or retains a lock after [lease.Lease.End], and wakes the next goroutine that waits for it.
+func (l *Line) ReleaseAndWakeNext(ctx context.Context, lock *lease.Lock, g HeldLock, e lease.Ending) *lease.Failure {
 	if g.span != nil && !e.Repeated {
 		l.finished(lock.Key, *g.span, lock.Machine.Now().Sub(g.Lease.Acquired()))
 	}
 	if g.Ticket != nil {
-		return l.releasePermit(ctx, lock, g, e)
+		end := l.beginPermitRelease(ctx, g.Ticket, &e)
+		defer end()
 	}
-	return l.release(ctx, lock, g, e)
-}
-
-// release sends the release, and wakes the next client.
-func (l *Line) release(ctx context.Context, lock *lease.Lock, g HeldLock, e lease.Ending) *lease.Failure {
 	handOver := !lock.YieldsToPollers() || l.handsOver(lock.Key, g.Lease.HasSuccessor())
 	var start time.Time
 	if e.Pass != nil {
@@ -153,12 +142,12 @@ func (l *Line) release(ctx context.Context, lock *lease.Lock, g HeldLock, e leas
 	}
 	if handOver && e.Retain == 0 && l.mayFollowRelease() {
 		if next := l.queue.behind(g.Lease.Value()); next != nil {
-			borrowed := &l.nodes.All[0].Borrowed // next may take the last free connection
-			borrowed.Add(1)
-			defer borrowed.Add(-1)
+			l.nodes.Borrow(1) // next may take the last free connection
+			defer l.nodes.Borrow(-1)
 			next.followRelease(g.Lease.GrantsBooking())
 		}
 	}
+
 	release := g.Lease.Release(ctx, e, handOver)
 	defer release.Stop()
 	if next := l.queue.behind(g.Lease.Value()); next != nil {
@@ -167,6 +156,7 @@ func (l *Line) release(ctx context.Context, lock *lease.Lock, g HeldLock, e leas
 	if failure := release.Result(ctx); failure != nil {
 		return failure
 	}
+
 	if e.Pass != nil {
 		l.offersSeparately.Store(!g.Ticket.PassedBy(&release))
 		g.Ticket.OfferAfter(&release, time.Since(start))

@@ -20,7 +20,7 @@ import (
 //     fresh one. If neither sort waits, it moves to the end of the nodes' queues.
 type lockQueue struct {
 	name  string // of the lock
-	mode  string // see Settings.mode
+	mode  string // see waitRules.mode
 	seats int
 
 	seated    members

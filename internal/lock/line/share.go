@@ -12,9 +12,9 @@ import (
 // Clients of redsync only poll. If other clients always hand a busy lock to the next client in the wait queue, clients
 // of redsync never find the lock free. These rules prevent that:
 //
-//   - In the first 100 ms of every 2.5 s, calls with Settings.YieldsToPollers leave a contended lock free for other clients. By
+//   - In the first 100 ms of every 2.5 s, calls with waitRules.YieldsToPollers leave a contended lock free for other clients. By
 //     default, a call of redsync polls during about two of these periods before it fails.
-//   - If a client that only polls holds the lock, calls with Settings.YieldsToPollers leave the queues and poll like redsync for
+//   - If a client that only polls holds the lock, calls with waitRules.YieldsToPollers leave the queues and poll like redsync for
 //     the next minute, which gives every client the same chance to acquire the lock.
 //   - If a client of redsync holds the lock, other calls stay in the queues, but poll there for the next minute. The lock
 //     is then mostly released without a reservation. These calls must not leave the queues, because processes that have
@@ -25,7 +25,7 @@ const (
 	pollerTTL = time.Minute
 )
 
-// handsOver is called before a release with Settings.YieldsToPollers. It reports whether the release should hand the lock to the
+// handsOver is called before a release with waitRules.YieldsToPollers. It reports whether the release should hand the lock to the
 // next client in the wait queue, or else leave it free. hasSuccessor tells whether the holder has seen such a client.
 func (l *Line) handsOver(name string, hasSuccessor bool) bool {
 	now := time.Now()
@@ -40,7 +40,7 @@ func (l *Line) handsOver(name string, hasSuccessor bool) bool {
 // leftFree reports whether the lock is in a gap of this process.
 func (l *Line) leftFree(name string) bool { return l.observations().of(name).gap.lasts() }
 
-// afterFree returns the earliest time at which a call with Settings.YieldsToPollers is allowed to acquire a contended lock. The
+// afterFree returns the earliest time at which a call with waitRules.YieldsToPollers is allowed to acquire a contended lock. The
 // result is never before t.
 func afterFree(t time.Time) time.Time {
 	if since := time.Duration(t.UnixNano()) % freeEvery; since < freeFor {
@@ -55,7 +55,7 @@ func nextGap(t time.Time) time.Time {
 	return t.Add(freeEvery - freeFor - sinceEnd)
 }
 
-// leaveFree blocks a call with Settings.YieldsToPollers during the short, recurring period in which the lock is left to polling
+// leaveFree blocks a call with waitRules.YieldsToPollers during the short, recurring period in which the lock is left to polling
 // clients. It does so only if other calls are known to wait for this lock, and if the call can wait until the period
 // ends. It returns false if ctx has ended or the Locker was closed meanwhile.
 func (k *queued) leaveFree(ctx context.Context) bool {
@@ -77,7 +77,7 @@ func (k *queued) meetsGap(delay time.Duration) bool {
 }
 
 // recordPoller checks whether the answers in t show that the lock is held by a client that polls instead of using wait
-// queues. If so, it records this fact for the duration pollerTTL. A call with Settings.YieldsToPollers takes each value of another
+// queues. If so, it records this fact for the duration pollerTTL. A call with waitRules.YieldsToPollers takes each value of another
 // library for such a client, because programs can generate the values of redsync themselves.
 func (l *Line) recordPoller(name string, yields bool, t *round.Tally) {
 	for _, a := range t.Answers {

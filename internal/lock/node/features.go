@@ -47,7 +47,9 @@ func (n *Node) recordFeatures(req *nodeRequest, a *pool.Answer, err error) {
 		n.served.Store(true)
 		n.scripted.Store(req.Op != pool.Acquire || req.Explain || req.Wait || req.NeedsFenceOrGuard())
 	}
-	n.recordTest(&req.Spec.Request, *a)
+	if req.TestInbox {
+		n.recordTest(&req.Spec.Request, *a)
+	}
 	if !n.guarded.Load() && (a.Guarded || errors.Is(err, pool.ErrQuarantined)) {
 		n.guarded.Store(true)
 	}

@@ -54,8 +54,16 @@ type attemptResult struct {
 	first bool
 }
 
+// hedge returns the answer to req, which has begun at start. For makesRoom and started, see [hedgedRequest].
+func (n *Node) hedge(ctx context.Context, req *nodeRequest, start time.Time, makesRoom bool, started func(context.Context) (pool.Answer, error)) (pool.Answer, error) {
+	ctx, lingerer := n.linger(ctx, req)
+	defer lingerer.Stop()
+	h := &hedgedRequest{nodeRequest: *req, node: n, start: start, makesRoom: makesRoom, started: started}
+	return h.run(ctx)
+}
+
 // run returns the answer to the request, or the reason why there is none. Each attempt has its own goroutine, so that the
-// first attempt can outlive the call.
+// original can outlive the call.
 func (h *hedgedRequest) run(ctx context.Context) (pool.Answer, error) {
 	h.results = make(chan attemptResult)
 	h.spareEnd = h.start.Add(h.node.usualTimeout(h.Limits.Timeout))

@@ -5,7 +5,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"sync/atomic"
 	"time"
 
@@ -49,84 +48,65 @@ func New(c Description, s *Server, background *tasks.Group) *Node {
 	return &Node{Server: s, Description: c, background: background}
 }
 
-// Ask sends q and returns the answer, like [pool.Pool.Ask].
-func (n *Node) Ask(ctx context.Context, q *request.Spec, caller Caller) (pool.Answer, error) {
+// Send sends q to the server, and returns the answer like [pool.Pool.Ask]. It adds the node's inbox to q, and learns from the
+// answer which features the server supports.
+func (n *Node) Send(ctx context.Context, q *request.Spec, caller Caller) (pool.Answer, error) {
 	req := nodeRequest{Caller: caller}
 	req.Spec = *q // in the literal, q would be copied twice
 	n.address(&req.Spec)
-	a, err := n.Run(ctx, &req)
+	a, err := n.trackSilence(ctx, &req)
 	n.recordFeatures(&req, &a, err)
 	return a, err
 }
 
-// Run sends req, and waits for the answer as long as req allows. Like [pool.Pool.Ask], it can block for longer if the
-// pool is not bounded, so that later commands do not overtake a request that has failed. Run modifies req.
-func (n *Node) Run(ctx context.Context, req *nodeRequest) (a pool.Answer, err error) {
+// trackSilence sends req, and counts the server as silent until it answers. It waits as long as req allows. Like
+// [pool.Pool.Ask], it can block for longer if the pool is not bounded, so that later commands do not overtake a request that
+// has failed. It modifies req.
+func (n *Node) trackSilence(ctx context.Context, req *nodeRequest) (pool.Answer, error) {
 	start, timeout := time.Now(), req.Limits.Timeout
 	sent, underWay, err := n.waitToSend(ctx, req, start)
-	if err == nil {
-		if n.countsRivals(req, underWay) {
-			defer n.recordRivals(n.traffic())
-		}
-		a, err = n.deliver(n.watch(ctx, req), req, sent, underWay)
-		n.recordExtension(req, err)
-		if n.end(err, timeout) {
-			n.probe(ctx, req, spare) // if the request was shorter than a handshake, only a probe can connect
-		}
+	if err != nil {
+		return pool.Answer{}, n.explain(ctx, req, start, timeout, err)
 	}
-	if err == nil {
-		return a, nil
+	if req.Op == pool.Extend && n.countsRivals(underWay) {
+		defer n.recordRivals(n.traffic())
 	}
-	if end, ok := ctx.Deadline(); ok && !time.Now().Before(end) {
-		<-ctx.Done() // the pool has its own timer for this deadline
+
+	a, err := n.startOrHedge(n.watch(ctx, req), req, sent, underWay)
+	if req.Op == pool.Extend {
+		n.recordExtension(err)
 	}
-	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
-		return a, n.Silent(start, timeout, err)
+	if n.end(err, timeout) {
+		n.probe(ctx, req, spare) // if the request was shorter than a handshake, only a probe can connect
 	}
-	if ctx.Err() != nil && req.Linger != 0 && request.Unanswered(err) { // a timeout has passed while the request lingered
-		return a, n.Silent(start, timeout, because(err, ctx.Err()))
+	if err != nil {
+		return a, n.explain(ctx, req, start, timeout, err)
 	}
-	return a, n.withObstacle(err)
+	return a, nil
 }
 
-// deliver implements Run for a request that begins at the given time, as one of so many requests under way.
-func (n *Node) deliver(ctx context.Context, req *nodeRequest, start time.Time, underWay int) (a pool.Answer, err error) {
+// startOrHedge starts req in the driver, and returns a prompt answer. Any other request becomes a [hedgedRequest]. The request
+// begins at start, and underWay counts it among the requests under way.
+func (n *Node) startOrHedge(ctx context.Context, req *nodeRequest, start time.Time, underWay int) (pool.Answer, error) {
 	if req.Awaited() {
 		ctx = n.prepareAwaited(ctx, req)
 	}
 	if req.Hard {
-		return n.deliverOnce(ctx, req, start)
+		return n.sendUnhedged(ctx, req, start)
 	}
 	makesRoom := n.mustMakeRoom(req, underWay)
-	var finish func(context.Context) (pool.Answer, error)
-	if n.traits.Starter != nil && req.Via == nil && !makesRoom {
-		a, finish = n.start(ctx, req)
-		if finish == nil {
-			n.measure(start, nil)
-			return a, nil
-		}
+	if n.traits.Starter == nil || req.Via != nil || makesRoom {
+		return n.hedge(ctx, req, start, makesRoom, nil)
 	}
-	ctx, lingerer := n.linger(ctx, req)
-	defer lingerer.Stop()
-	h := &hedgedRequest{nodeRequest: *req, node: n, start: start, makesRoom: makesRoom, started: finish}
-	return h.run(ctx)
-}
 
-// start passes req to the [traits.RequestStarter]. Only a request that has no prompt answer then needs an
-// [hedgedRequest].
-func (n *Node) start(ctx context.Context, req *nodeRequest) (pool.Answer, func(context.Context) (pool.Answer, error)) {
-	wait := req.interval()
-	switch {
-	case req.Linger == request.AfterWork: // it would keep waiting anyway, and watching a context costs time
-		ctx, wait = context.WithoutCancel(ctx), min(wait, unwatched)
-	case req.Op == pool.Release, req.Awaited(): // some clients would drop the command at the deadline
-		ctx = withDeadline{ctx, req.deadline}
+	forDriver, wait := req.promptWait(ctx)
+	a, finish := n.traits.Starter.StartWithRecovery(forDriver, req.Original(req.QuorumTimeout), wait)
+	if finish != nil {
+		return n.hedge(ctx, req, start, false, finish)
 	}
-	return n.traits.Starter.Start(ctx, req.Original(req.QuorumTimeout), wait)
+	n.measure(start, nil)
+	return a, nil
 }
-
-// unwatched is how long a release after the work waits before it looks at its context.
-const unwatched = 50 * time.Millisecond
 
 // MayAcquire reports whether the client can still send an acquire with the given value, although its caller has given up.
 func (n *Node) MayAcquire(value string) bool {

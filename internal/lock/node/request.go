@@ -28,7 +28,7 @@ type nodeRequest struct {
 	request.Spec
 	Caller Caller // may be nil if the request has a hard limit
 
-	Via pool.Pool // nil unless the request comes from Node.AskVia
+	Via pool.Pool // nil unless the request comes from Node.SendVia
 
 	deadline    time.Time // what the client receives in place of the caller's deadline; zero for none
 	uncancelled bool      // the client receives a context that never ends
@@ -39,20 +39,34 @@ type Caller interface {
 	// Needs reports whether the quorum still depends on the answer. Once it has returned false, it always does.
 	Needs() bool
 
-	// Stray is called if an acquire was sent more than once, and an attempt other than the one that Ask has returned may
+	// Stray is called if an acquire was sent more than once, and an attempt other than the one that Send has returned may
 	// have had an effect on n. The flag is true if both attempts have created the key, which proves that the key was
-	// gone in between. Stray can be called after Ask has returned.
+	// gone in between. Stray can be called after Send has returned.
 	Stray(n *Node, anew bool)
 }
 
-// AskVia is like [Node.Ask] for a request that only reads. The pool via serves q and its probes in place of the node's own
+// SendVia is like [Node.Send] for a request that only reads. The pool via serves q and its probes in place of the node's own
 // pool, and must use the same client.
-func (n *Node) AskVia(ctx context.Context, via pool.Pool, q request.Spec, caller Caller) (pool.Answer, error) {
-	return n.Run(ctx, &nodeRequest{Spec: q, Caller: caller, Via: via})
+func (n *Node) SendVia(ctx context.Context, via pool.Pool, q request.Spec, caller Caller) (pool.Answer, error) {
+	return n.trackSilence(ctx, &nodeRequest{Spec: q, Caller: caller, Via: via})
 }
 
 // interval returns how long a prompt answer may take. The first probe is due after that time.
 func (r *nodeRequest) interval() time.Duration { return min(r.Limits.Timeout, maxInterval) }
+
+// promptWait returns the context in which a driver starts r, and how long the driver waits for a prompt answer.
+func (r *nodeRequest) promptWait(ctx context.Context) (context.Context, time.Duration) {
+	switch {
+	case r.Linger == request.AfterWork: // it would keep waiting anyway, and watching a context costs time
+		return context.WithoutCancel(ctx), min(r.interval(), unwatched)
+	case r.Op == pool.Release, r.Awaited(): // some clients would drop the command at the deadline
+		return withDeadline{ctx, r.deadline}, r.interval()
+	}
+	return ctx, r.interval()
+}
+
+// unwatched is how long a release after the work waits before it looks at its context.
+const unwatched = 50 * time.Millisecond
 
 // pace returns the time between two steps while the node is silent.
 func (r *nodeRequest) pace() time.Duration { return max(r.interval()/4, time.Millisecond) }
@@ -113,8 +127,8 @@ func (n *Node) waitToSend(ctx context.Context, req *nodeRequest, start time.Time
 	}
 }
 
-// deliverOnce implements deliver for a request with a hard limit, which is never hedged.
-func (n *Node) deliverOnce(ctx context.Context, req *nodeRequest, start time.Time) (pool.Answer, error) {
+// sendUnhedged sends a request with a hard limit, which is never hedged.
+func (n *Node) sendUnhedged(ctx context.Context, req *nodeRequest, start time.Time) (pool.Answer, error) {
 	ctx, lingerer := n.linger(ctx, req)
 	defer lingerer.Stop()
 	a, err := n.askWhenFree(ctx, n.poolFor(req), req.Original(req.Limits.Timeout), nil)

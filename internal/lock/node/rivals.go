@@ -25,10 +25,10 @@ func (n *Node) traffic() traffic {
 	return t
 }
 
-// countsRivals reports whether the rivals of req matter. The second argument is the number of requests under way. With
-// fewer requests than connections, no renewal waits at the gate.
-func (n *Node) countsRivals(req *nodeRequest, underWay int) bool {
-	return req.Op == pool.Extend && n.Connections > 0 && underWay >= n.Connections
+// countsRivals reports whether the rivals of an extension matter, if underWay requests are under way. With fewer requests than
+// connections, no renewal waits at the gate.
+func (n *Node) countsRivals(underWay int) bool {
+	return n.Connections > 0 && underWay >= n.Connections
 }
 
 // recordRivals is called after an extension, with the traffic before that extension. Each Locker of the client has its own
@@ -42,9 +42,9 @@ func (n *Node) recordRivals(before traffic) {
 	n.rivals.Store(rivals * own / extensions)
 }
 
-// recordExtension counts a request that has ended with err, if that request was an extension and may have used a connection.
-func (n *Node) recordExtension(req *nodeRequest, err error) {
-	if req.Op == pool.Extend && !errors.Is(err, pool.ErrNotSent) {
+// recordExtension counts an extension that has ended with err, if it may have used a connection.
+func (n *Node) recordExtension(err error) {
+	if !errors.Is(err, pool.ErrNotSent) {
 		n.extensions.Add(1)
 		n.ownExtensions.Add(1)
 	}

@@ -201,6 +201,22 @@ func (n *Node) Unavailable(ctx context.Context, req *request.Spec) error {
 	return pool.NotSent(message.Errorf("%w: the node is asked again after it has answered a probe", noAnswerFor(now.Sub(state.since))))
 }
 
+// explain adds what is known about the server to err, with which req has failed. The request began at start, with the given
+// node timeout.
+func (n *Node) explain(ctx context.Context, req *nodeRequest, start time.Time, timeout time.Duration, err error) error {
+	if end, ok := ctx.Deadline(); ok && !time.Now().Before(end) {
+		<-ctx.Done() // the pool has its own timer for this deadline
+	}
+	switch {
+	case ctx.Err() == nil:
+	case errors.Is(err, ctx.Err()):
+		return n.Silent(start, timeout, err)
+	case req.Linger != 0 && request.Unanswered(err): // a timeout has passed while the request lingered
+		return n.Silent(start, timeout, because(err, ctx.Err()))
+	}
+	return n.withObstacle(err)
+}
+
 // Silent returns the error of a request that began at the given time, and whose context has ended with err. The result also
 // matches [pool.ErrNoAnswer] if the client cannot connect, or if the request or the server has had no answer for a node
 // timeout. Otherwise, the result is err.

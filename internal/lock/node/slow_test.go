@@ -128,7 +128,7 @@ func TestLimitsOfSlowAndUnresponsiveNodes(t *testing.T) {
 			})
 			n := node.New(node.Describe(hung), new(node.Server), new(tasks.Group))
 			for range test.requests {
-				go n.Ask(t.Context(), &request.Spec{Request: pool.Request{Op: pool.Check}, Limits: request.HardLimit(timeout)}, nil)
+				go n.Send(t.Context(), &request.Spec{Request: pool.Request{Op: pool.Check}, Limits: request.HardLimit(timeout)}, nil)
 			}
 			time.Sleep(test.after)
 			if got := n.Condition(time.Now(), timeout); got != test.want {

@@ -57,7 +57,7 @@ func (ns *Nodes) GiveBack(ctx context.Context, c *Claim, q request.Spec, granted
 // depends on the answers, so q is never hedged.
 func (ns *Nodes) askSome(ctx context.Context, c *Claim, q request.Spec, some quorum.Set) (Tally, *Round) {
 	r := ns.newRound(ctx, c, q)
-	return r.send(ctx, some), r
+	return r.broadcast(ctx, some), r
 }
 
 // Linger returns how long a call keeps waiting for the nodes after its context has ended: see [node.Node.Linger].

@@ -13,7 +13,7 @@ import (
 )
 
 // An account contains the ledgers of a Claim. Every request that can leave a key or a queue entry passes through
-// [Claim.ask], and every release through [Claim.release] or [Claim.postpone].
+// [Claim.keepLedger], and every release through [Claim.payDebt] or [Claim.postpone].
 type account struct {
 	mu      sync.Mutex
 	ledgers []ledger.Ledger  // one for each node, or nil before the first use; guarded by mu
@@ -87,12 +87,12 @@ func (ns *Nodes) Booked(c *Claim, q *request.Spec) Tally {
 func (c *Claim) postpone(ctx context.Context, n *node.Node, i int, q request.Spec) {
 	l := c.ledger(i)
 	q.SetEntry(l.MayHaveEntry())
-	pay(ctx, n, &q, l.Owed(&q))
+	payLater(ctx, n, &q, l.Owed(&q))
 }
 
-// pay makes n send the release q in the background until the debt is paid. The debt of a recurring value stays in the
+// payLater makes n send the release q in the background until the debt is paid. The debt of a recurring value stays in the
 // ledger instead, where the next failed try of the call finds it.
-func pay(ctx context.Context, n *node.Node, q *request.Spec, d ledger.Debt) {
+func payLater(ctx context.Context, n *node.Node, q *request.Spec, d ledger.Debt) {
 	if !d.Paid() && q.Recurrence == request.Unique {
 		n.AddPending(ctx, q, d)
 	}
@@ -148,7 +148,7 @@ func (c *Claim) releaseStrays(ctx context.Context, q request.Spec) {
 	a := &c.account
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.settle = func(s stray) { pay(ctx, s.node, &q, s.ledger.Owed(&q)) }
+	a.settle = func(s stray) { payLater(ctx, s.node, &q, s.ledger.Owed(&q)) }
 	for _, s := range a.strays {
 		a.settle(s)
 	}

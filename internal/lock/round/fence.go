@@ -73,7 +73,7 @@ func (ns *Nodes) RaiseFence(ctx context.Context, c *Claim, q request.Spec, t *Ta
 	defer second.dismiss()
 	second.answers = r.answers // one loop waits for the answers to both requests
 	defer second.timer.Stop()
-	raised = second.send(ctx, behind)
+	raised = second.broadcast(ctx, behind)
 	verdict := quorum.Pending
 	for verdict == quorum.Pending && !raised.Ended {
 		switch a, why := second.next(ctx); {
@@ -131,7 +131,7 @@ func (r *Round) sendToSkipped(i int, t *Tally) {
 	t.Votes.No &^= 1 << i
 	t.Unknown &^= 1 << i
 	t.Errs[i], t.Verdict = nil, t.rule.Judge(t.Votes)
-	if err, done := r.sendTo(i); done {
+	if err := r.enqueue(i); err != nil {
 		t.count(i, pool.Answer{}, err)
 	}
 }

@@ -40,6 +40,22 @@ var errNothingToRelease = pool.NotSent(errors.New("nothing to release: the lock 
 
 var errSlow = pool.NotSent(errors.New("not asked: it has not answered earlier requests"))
 
+// add adds t to the lane. If the lane was idle, add returns true, and the caller must start a goroutine that runs
+// [lane.drain] with t. The caller holds mu.
+func (l *lane) add(t laneTask) (wasIdle bool) {
+	switch last := len(l.queue) - 1; {
+	case !l.busy:
+		l.busy = true
+		t.nodes.Background.Begin()
+		return true
+	case last >= 0 && l.queue[last].repeatedBy(t): // only the latest try needs to be sent
+		l.queue[last] = t
+	default:
+		l.queue = append(l.queue, t)
+	}
+	return false
+}
+
 // repeatedBy reports whether a later task replaces this one, because both are tries of the same waiting client. An
 // extension also replaces an earlier one whose answer is no longer needed.
 func (t laneTask) repeatedBy(later laneTask) bool {
@@ -88,6 +104,39 @@ func (r *Round) reasonNotToSend(i int) error {
 		err = pool.NotSent(pool.NoAnswer(limit)) // the request has waited in the lane until now
 	}
 	return err
+}
+
+// settleUnsent is called when the request has reached the front of the lane of node i. If the request must not be sent,
+// settled is true, and the other results take the place of the node's answer.
+func (r *Round) settleUnsent(i int) (a pool.Answer, settled bool, err error) {
+	l := &r.claim.Lanes[i]
+	l.mu.Lock()
+	err = r.reasonNotToSend(i)
+	l.mu.Unlock()
+	if err != nil {
+		return pool.Answer{}, true, err
+	}
+	if r.q.RestoreGuard > 0 && l.hasReleased(r.claim.Value) {
+		return r.passGuardAgain(i)
+	}
+	return pool.Answer{}, false, nil
+}
+
+// recordAnswer records the result of q on node i. It returns err, or else the reason why the answer is no vote.
+func (r *Round) recordAnswer(i int, q *request.Spec, a pool.Answer, err error) error {
+	if err != nil {
+		return err
+	}
+	switch l := &r.claim.Lanes[i]; {
+	case q.Op == pool.Release:
+		l.recordReleased(r.claim.Value)
+	case q.Op == pool.Acquire && a.State == pool.Yes:
+		l.recordReleased("")
+	}
+	if a.State == pool.Yes {
+		r.confirm(i)
+	}
+	return noVote(&q.Request, a)
 }
 
 // nothingToRelease reports whether node i can do without the release r.

@@ -22,7 +22,7 @@ func (c *Claim) restore(ctx context.Context, n *node.Node, q *request.Spec, star
 	if q.Hard {
 		again = again.Within(max(1, q.Limits.Timeout-spent))
 	}
-	a, err := c.ask(ctx, n, 0, &again, c)
+	a, err := c.keepLedger(ctx, n, 0, &again, c)
 	if holds := c.Owner.ForfeitIfExpired(); !holds { // even if Unlock was called, its release may have arrived before the key was set
 		c.postpone(ctx, n, 0, q.Restoration().Reversal())
 	}
@@ -35,7 +35,10 @@ func (r *Round) repair(i int, setKey func()) {
 	l := &r.claim.Lanes[i]
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r.enqueue(i, laneTask{Round: r, repair: setKey})
+	t := laneTask{Round: r, repair: setKey}
+	if l.add(t) {
+		go l.drain(i, t)
+	}
 }
 
 // restore sets the key again on node i, which has lost it. It does nothing if the lock is no longer held. It runs in
@@ -51,7 +54,22 @@ func (r *Round) restoreFor(i int, ttl time.Duration) (pool.Answer, error) {
 		return pool.Answer{State: pool.Absent}, nil
 	}
 	defer r.claim.Owner.ForfeitIfExpired()
-	return r.sendInLane(i, &q)
+	a, err := r.claim.keepLedger(r.ctx, r.nodes.All[i], i, &q, r)
+	return a, r.recordAnswer(i, &q, a, err)
+}
+
+// passGuardAgain is called before an extension with the restart guard, if node i has already confirmed a release of the value.
+// It has the results of [Round.settleUnsent].
+//
+// Exclusion: if the node still has the key, there are two possible reasons. Either the node has handed the lock to this
+// client, or it was replaced by a replica that missed the release. Such a replica may also be unaware that the old server has
+// since granted the lock to another client. An acquire therefore comes first, which fails if the guard forbids the node to vote.
+func (r *Round) passGuardAgain(i int) (a pool.Answer, settled bool, err error) {
+	if a, err := r.restore(i); err != nil || a.State == pool.Absent {
+		return a, true, err
+	}
+	ended := !r.claim.Owner.Holds() // during that acquire
+	return pool.Answer{State: pool.Absent}, ended, nil
 }
 
 // recordMissingKey records that node i had no key to extend. It returns true if the other nodes have already extended
@@ -63,13 +81,18 @@ func (r *Round) recordMissingKey(i int) bool {
 	return r.won
 }
 
-// end records whether the round has extended the lock, and returns the nodes on which the key must be set again.
-func (r *Round) end(won bool) quorum.Set {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.won = won
-	if !won {
-		return 0
+// repairMissingKeys is called when the votes t have decided an extension. If the lock is extended, it sets the key again on
+// the nodes that have lost it. A late extension restores no key.
+func (r *Round) repairMissingKeys(t *Tally) {
+	extended := t.Verdict == quorum.Won && r.claim.Owner.Holds()
+	if !extended {
+		return
 	}
-	return r.lost
+	r.mu.Lock()
+	r.won = true
+	lost := r.lost
+	r.mu.Unlock()
+	for _, i := range lost.Nodes() {
+		r.repair(i, func() { r.restore(i) })
+	}
 }

@@ -53,10 +53,10 @@ type nodeAnswer struct {
 	err error
 }
 
-// Ask sends q to the nodes. It returns their answers as soon as these answers decide whether the request has succeeded,
-// or when ctx ends. Requests that are still under way continue in the background, for about a node timeout, unless
+// CollectVotes sends q to all nodes at once. It returns their answers as soon as these answers decide whether the request has
+// succeeded, or when ctx ends. Requests that are still under way continue in the background, for about a node timeout, unless
 // they are awaited. WaitForRemaining waits for their answers. The Round is nil if q has needed no lane.
-func (ns *Nodes) Ask(ctx context.Context, c *Claim, q request.Spec) (Tally, *Round) {
+func (ns *Nodes) CollectVotes(ctx context.Context, c *Claim, q request.Spec) (Tally, *Round) {
 	if q.Final {
 		c.forgetStrays()
 	}
@@ -68,27 +68,17 @@ func (ns *Nodes) Ask(ctx context.Context, c *Claim, q request.Spec) (Tally, *Rou
 		defer c.releaseStrays(ctx, q)
 	}
 	if ns.Direct && !q.NeedsLane() {
-		return ns.askDirectly(ctx, c, &q), nil
+		return ns.voteDirectly(ctx, c, &q), nil
 	}
-	return ns.askAll(ctx, c, &q)
-}
 
-// askAll implements Ask with a Round.
-func (ns *Nodes) askAll(ctx context.Context, c *Claim, q *request.Spec) (Tally, *Round) {
-	r := ns.newRound(ctx, c, *q)
+	r := ns.newRound(ctx, c, q)
 	defer r.timer.Stop()
 	r.need.store(needsQuorum)
-	t := r.send(ctx, quorum.First(len(ns.All)))
-	if q.Recurrence == request.Unlocking { // the clients receive the end of ctx, and the call waits for them
-		r.decide(context.WithoutCancel(ctx), &t)
-	} else {
-		r.decide(ctx, &t)
-	}
+	t := r.broadcast(ctx, quorum.First(len(ns.All)))
+	r.decide(ctx, &t)
+
 	if q.Op == pool.Extend {
-		repairs := t.Verdict == quorum.Won && c.Owner.Holds() // a late extension restores no key
-		for _, i := range r.end(repairs).Nodes() {
-			r.repair(i, func() { r.restore(i) })
-		}
+		r.repairMissingKeys(&t)
 	}
 	if t.Verdict == quorum.Lost && q.Op != pool.Acquire { // after a failed acquire, Abort does the waiting
 		r.WaitForRemaining(ctx, &t, RemainingDeadline(q.Limits.Timeout, time.Since(r.start)))
@@ -98,6 +88,9 @@ func (ns *Nodes) askAll(ctx context.Context, c *Claim, q *request.Spec) (Tally, 
 
 // decide waits until the votes decide the result, the time of the round is over, or ctx has ended.
 func (r *Round) decide(ctx context.Context, t *Tally) {
+	if r.q.Recurrence == request.Unlocking { // the clients receive the end of ctx, and the call waits for them
+		ctx = context.WithoutCancel(ctx)
+	}
 	defer r.dismiss()
 	r.reconsider(t)
 	for r.undecided(t) && !t.Ended {
@@ -117,50 +110,34 @@ func (r *Round) decide(ctx context.Context, t *Tally) {
 	}
 }
 
-// askDirectly implements Ask for a single node. It needs no lane and no Round.
-func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q *request.Spec) Tally {
+// voteDirectly returns the vote of a Locker's only node. It saves the Round, the lane and its goroutine.
+func (ns *Nodes) voteDirectly(ctx context.Context, c *Claim, q *request.Spec) Tally {
+	n := ns.All[0]
 	if q.Awaited() {
-		barrier := ns.All[0].Barriers.Raise(q, make(chan struct{}))
+		barrier := n.Barriers.Raise(q, make(chan struct{}))
 		defer barrier.Done()
 	}
-	a, err := c.askOnly(ctx, ns.All[0], q)
-	t := ns.newTally(&q.Request)
-	t.Ended = err != nil && ctx.Err() != nil
-	if err == nil {
-		err = noVote(&q.Request, a)
-	}
-	if t.Ended && errors.Is(err, pool.ErrNoAnswer) {
-		t.Silent = quorum.First(1)
-	}
-	if !t.Ended || t.Silent != 0 {
-		c.observe(ctx, 0, q.Op, err)
-	}
-	t.count(0, a, err)
-	return t
-}
-
-// askOnly sends q to a Locker's only node.
-func (c *Claim) askOnly(ctx context.Context, n *node.Node, q *request.Spec) (pool.Answer, error) {
 	if q.Op != pool.Release && ctx.Err() != nil {
-		return pool.Answer{}, pool.NotSent(ctx.Err())
+		return ns.tallyOfOne(ctx, c, q, pool.Answer{}, pool.NotSent(ctx.Err()))
 	}
+
 	start := time.Now()
-	a, err := c.ask(ctx, n, 0, q, c)
+	a, err := c.keepLedger(ctx, n, 0, q, c)
 	if a.Resent {
 		c.resent.Store(true)
 	}
 	switch {
 	case err != nil:
 	case q.LeavesTraces() && ctx.Err() != nil: // the call has waited for this answer only to clean up
-		return pool.Answer{}, ctx.Err()
+		a, err = pool.Answer{}, ctx.Err()
 	case c.restores(q, a):
-		return c.restore(ctx, n, q, start)
+		a, err = c.restore(ctx, n, q, start)
 	}
-	return a, err
+	return ns.tallyOfOne(ctx, c, q, a, err)
 }
 
-// send sends the request to the given nodes.
-func (r *Round) send(ctx context.Context, some quorum.Set) Tally {
+// broadcast passes the request to the lanes of the given nodes. The result counts only the nodes that are not asked.
+func (r *Round) broadcast(ctx context.Context, some quorum.Set) Tally {
 	ns := r.nodes
 	slow, unresponsive := ns.slow(r.start, r.q.Limits.Timeout)
 	r.slow = slow
@@ -171,11 +148,11 @@ func (r *Round) send(ctx context.Context, some quorum.Set) Tally {
 	var skipped quorum.Set
 	for k := range ns.All {
 		i := (r.q.First + k) % len(ns.All)
-		err, done := errNothingToRelease, true
+		err := errNothingToRelease
 		if some.Has(i) {
-			err, done = r.sendTo(i)
+			err = r.enqueue(i)
 		}
-		if done {
+		if err != nil {
 			t.count(i, pool.Answer{}, err)
 			skipped = skipped.With(i)
 		}
@@ -186,9 +163,9 @@ func (r *Round) send(ctx context.Context, some quorum.Set) Tally {
 	return t
 }
 
-// sendTo sends the request to node i, after all earlier commands of the lane. The answer arrives on r.answers. If there
-// is a reason not to send the request, sendTo returns this reason, and done is true.
-func (r *Round) sendTo(i int) (err error, done bool) {
+// enqueue adds the request to the lane of node i, behind all earlier commands. The answer arrives on r.answers. If there is a
+// reason not to send the request, enqueue returns this reason instead.
+func (r *Round) enqueue(i int) error {
 	l := &r.claim.Lanes[i]
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -197,7 +174,7 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 	// checked when the release reaches the front of the queue.
 	if !l.busy || !r.q.CleansUp() {
 		if err := r.reasonNotToSend(i); err != nil {
-			return err, true
+			return err
 		}
 	}
 	t := laneTask{Round: r, request: &r.q}
@@ -206,32 +183,24 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 	} else {
 		t.request = r.q.Behind(r.nodes.All[i].Barriers.Before(&r.q))
 	}
-	r.enqueue(i, t)
-	return nil, false
+	if l.add(t) {
+		go l.drain(i, t)
+	}
+	return nil
 }
 
-// enqueue adds t to the lane of node i. The caller holds the lane's mu.
-func (r *Round) enqueue(i int, t laneTask) {
-	l := &r.claim.Lanes[i]
-	if n := len(l.queue); n > 0 && l.queue[n-1].repeatedBy(t) { // only the latest try needs to be sent
-		l.queue[n-1] = t
-		return
-	}
-	if l.busy {
-		l.queue = append(l.queue, t)
-		return
-	}
-	l.busy = true
-	r.nodes.Background.Begin()
-	go l.work(i, t)
-}
-
-// work runs t, and then the other tasks in the lane of node i.
-func (l *lane) work(i int, t laneTask) {
+// drain runs t, and then the other tasks in the lane of node i.
+//
+// Exclusion: the tasks run one at a time, so a release cannot delete the key of a later grant with the same value.
+func (l *lane) drain(i int, t laneTask) {
 	stack.Reserve() // a request just fits: if larger frames make the stack grow again, free locks lose about 7 % of their rate
 	defer t.nodes.Background.End()
 	for {
-		t.do(i)
+		if t.repair != nil {
+			t.repair()
+		} else {
+			t.vote(i)
+		}
 		l.mu.Lock()
 		if len(l.queue) == 0 {
 			l.unlockAndRest()
@@ -243,13 +212,20 @@ func (l *lane) work(i int, t laneTask) {
 	}
 }
 
-// do runs one task in the lane of node i.
-func (t laneTask) do(i int) {
-	if t.repair != nil {
-		t.repair()
-		return
+// vote sends the request of t to node i, and passes the node's answer to the Round.
+//
+// The request gets the full node timeout, even if it has waited in the lane. With a shorter timeout, a missing answer would
+// not show that the node is unresponsive. The Round has its own timer.
+func (t laneTask) vote(i int) {
+	a, settled, err := t.settleUnsent(i)
+	if !settled {
+		a, err = t.claim.keepLedger(t.ctx, t.nodes.All[i], i, t.request, t.Round)
+		err = t.recordAnswer(i, t.request, a, err)
+		if err == nil && t.claim.restores(t.request, a) {
+			a, err = t.restore(i)
+		}
 	}
-	a, err := t.ask(i, t.request)
+
 	if t.done != nil {
 		t.done()
 	}
@@ -262,80 +238,30 @@ func (t laneTask) do(i int) {
 	}
 }
 
-// ask sends q, the request of a task, to node i, and records the result.
-func (r *Round) ask(i int, q *request.Spec) (pool.Answer, error) {
-	l := &r.claim.Lanes[i]
-	l.mu.Lock()
-	err := r.reasonNotToSend(i)
-	l.mu.Unlock()
-	if err != nil {
-		return pool.Answer{}, err
-	}
-	if r.q.RestoreGuard > 0 && l.hasReleased(r.claim.Value) {
-		// The node has already confirmed a release of this value. If it still has the key, there are two possible
-		// reasons. Either the node has handed the lock to this client, or it was replaced by a replica that missed the
-		// release. Such a replica may also be unaware that the old server has since granted the lock to another client.
-		// Therefore, first send an acquire request, which fails if the restart guard forbids the node to vote.
-		if a, err := r.restore(i); err != nil || a.State == pool.Absent {
-			return a, err
-		}
-		if !r.claim.Owner.Holds() { // the lock has ended during that acquire
-			return pool.Answer{State: pool.Absent}, nil
-		}
-	}
-	// The request gets the full node timeout, even if it has waited in the lane. With a shorter timeout, a missing
-	// answer would not show that the node is unresponsive. The round has its own timer.
-	a, err := r.sendInLane(i, q)
-	if err == nil && r.claim.restores(q, a) {
-		return r.restore(i)
-	}
-	return a, err
-}
-
-// sendInLane sends q to node i from the goroutine of the node's lane.
-func (r *Round) sendInLane(i int, q *request.Spec) (pool.Answer, error) {
-	a, err := r.claim.ask(r.ctx, r.nodes.All[i], i, q, r)
-	if err != nil {
-		return a, err
-	}
-	switch l := &r.claim.Lanes[i]; {
-	case q.Op == pool.Release:
-		l.recordReleased(r.claim.Value)
-	case q.Op == pool.Acquire && a.State == pool.Yes:
-		l.recordReleased("")
-	}
-	if a.State == pool.Yes {
-		r.confirm(i)
-	}
-	return a, noVote(&q.Request, a)
-}
-
-// ask sends q to node i, and keeps the ledger.
-func (c *Claim) ask(ctx context.Context, n *node.Node, i int, q *request.Spec, caller node.Caller) (pool.Answer, error) {
+// keepLedger sends q to node i, and records the key or the queue entry that q may leave there. A failed call can then release
+// exactly what it may have taken.
+func (c *Claim) keepLedger(ctx context.Context, n *node.Node, i int, q *request.Spec, caller node.Caller) (pool.Answer, error) {
 	switch {
 	case q.CleansUp():
-		return c.release(ctx, n, i, q, caller)
-	case q.LeavesTraces():
-		return c.acquire(ctx, n, i, q, caller)
+		return c.payDebt(ctx, n, i, q, caller)
+	case q.Adopts():
+		return takeOver(ctx, n, q, caller)
+	case !q.LeavesTraces():
+		return n.Send(ctx, q, caller)
 	}
-	return send(ctx, n, q, caller)
-}
-
-// acquire sends q to node i, and records the key or the queue entry that q may leave there.
-func (c *Claim) acquire(ctx context.Context, n *node.Node, i int, q *request.Spec, caller node.Caller) (pool.Answer, error) {
 	before := c.update(i, func(l ledger.Ledger) ledger.Ledger { return l.Asking(q) })
-	a, err := n.Ask(ctx, q, caller)
+	a, err := n.Send(ctx, q, caller)
 	c.update(i, func(ledger.Ledger) ledger.Ledger { return before.After(q, a, err) })
 	return a, err
 }
 
-// release sends the release q to node i, and leaves the rest of the debt to the node's pending releases.
-func (c *Claim) release(ctx context.Context, n *node.Node, i int, q *request.Spec, caller node.Caller) (pool.Answer, error) {
+// payDebt sends the release q to node i, and leaves the rest of the debt to the node's pending releases.
+func (c *Claim) payDebt(ctx context.Context, n *node.Node, i int, q *request.Spec, caller node.Caller) (pool.Answer, error) {
 	l := c.ledger(i)
 	own := *q
 	own.SetEntry(l.MayHaveEntry())
 	early := l.Looms() && n.MayAcquire(q.Value) // read first, because the acquire can overtake the release
-	a, err := n.Ask(ctx, &own, caller)
+	a, err := n.Send(ctx, &own, caller)
 	if err == nil && a.Resent && c.Owner.Valid() {
 		if a.State == pool.Other {
 			c.update(i, ledger.Ledger.Doubting)
@@ -349,20 +275,8 @@ func (c *Claim) release(ctx context.Context, n *node.Node, i int, q *request.Spe
 	if q.Recurrence == request.Undoing {
 		c.update(i, func(l ledger.Ledger) ledger.Ledger { return l.AfterUndoing(q, rest) })
 	}
-	pay(ctx, n, &own, rest)
+	payLater(ctx, n, &own, rest)
 	return a, err
-}
-
-// send sends q to one node.
-//
-// An extension with the restart guard or a new fencing token takes over a lock whose history is unknown. The key might
-// be outdated, on a replica that has missed the release and the next acquire. So the node first confirms that it has the
-// key, and then grants the lock like a reserved one. A node that the guard refuses does not prolong the key.
-func send(ctx context.Context, n *node.Node, q *request.Spec, caller node.Caller) (pool.Answer, error) {
-	if !q.Adopts() {
-		return n.Ask(ctx, q, caller)
-	}
-	return takeOver(ctx, n, q, caller)
 }
 
 func (ns *Nodes) newRound(ctx context.Context, c *Claim, q request.Spec) *Round {

@@ -169,7 +169,7 @@ func (r *Round) askBesideLane(i int, role node.Role) {
 		a.err = n.Unavailable(r.ctx, q)
 	}
 	if a.err == nil {
-		a.Answer, a.err = n.Ask(r.ctx, q, r)
+		a.Answer, a.err = n.Send(r.ctx, q, r)
 	}
 	r.answers <- a
 }
