@@ -186,6 +186,11 @@ func (c *conversation) sentTwice(ttl time.Duration) (Answer, error) {
 // sent.
 var errNotRetained = errors.New("RetainUntil has passed")
 
+const (
+	firstKey  = 3 // the index of a script's first key, after EVALSHA, the hash and the number of keys
+	retainTTL = 2 // the index of the time to live among the arguments of retain.lua, after the old and the new value
+)
+
 // retimed returns a copy of a command that runs retain.lua. In the copy, the time to live is the
 // time that is left until RetainUntil. If no time is left, retimed returns nil.
 func (c *conversation) retimed(command []any) []any {
@@ -193,7 +198,8 @@ func (c *conversation) retimed(command []any) []any {
 		return nil
 	}
 	command = slices.Clone(command) // the driver may still read the slice of an earlier attempt
-	command[3+command[2].(int64)+2] = c.milliseconds()
+	keys := command[2].(int64)
+	command[firstKey+keys+retainTTL] = c.milliseconds()
 	return command
 }
 

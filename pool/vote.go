@@ -38,6 +38,9 @@ func (req *Request) withCounterTTL(s *Script, command []any, h helpers) (*Script
 	return &shortExtendScript, command
 }
 
+// maxExactInLua is the greatest number up to which the floating-point numbers of Lua represent every integer.
+const maxExactInLua = 1 << 53
+
 // cutFence splits the reply of vote.lua into two parts: the reply of the script that vote.lua
 // wraps, and the fencing token.
 func (c *conversation) cutFence(reply any) (inner any, fence int64, err error) {
@@ -46,7 +49,7 @@ func (c *conversation) cutFence(reply any) (inner any, fence int64, err error) {
 		return nil, 0, unexpected(c.Op, reply)
 	}
 	fence, ok := list[len(list)-1].(int64)
-	if !ok || fence < 0 || fence > 1<<53 {
+	if !ok || fence < 0 || fence > maxExactInLua {
 		return nil, 0, unexpected(c.Op, reply)
 	}
 	return list[:len(list)-1], fence, nil

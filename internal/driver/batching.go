@@ -47,9 +47,20 @@ const maxBatch = 16 << 10
 // The batch waits until another batch returns, or until no further call can join.
 const maxBatches = 16
 
+const (
+	// A batch takes at least minBatched of the largest commands. Larger commands travel alone.
+	minBatched = 4
+
+	// usualBatch limits the room that a new batch reserves for commands.
+	usualBatch = 64
+
+	// windowsPerTimeout makes a window less than 1 % of the timeout, so that a shared deadline hardly changes that of a call.
+	windowsPerTimeout = 128
+)
+
 // window returns by how much the deadlines of the calls in one batch can differ. A batch waits no longer than its
 // window, because later calls with the same timeout cannot join.
-func window(timeout time.Duration) time.Duration { return timeout / 128 }
+func window(timeout time.Duration) time.Duration { return timeout / windowsPerTimeout }
 
 // briefWait is how long [batching.Start] waits for a batch. All calls of a batch share the timer.
 const briefWait = 50 * time.Millisecond
@@ -223,7 +234,7 @@ func (t *batching) giveUp(command *batched, err error) error {
 // batchable reports whether a command is small, and is a SET NX or a script. Other commands are rare. An
 // awaited command travels alone, because the end of its context must reach the client.
 func batchable(ctx context.Context, args []any) bool {
-	return SetNXOrScript(args) && Size(args) <= maxBatch/4 && !scope.IsAwaited(ctx)
+	return SetNXOrScript(args) && Size(args) <= maxBatch/minBatched && !scope.IsAwaited(ctx)
 }
 
 // join adds a command to the next batch.
@@ -238,7 +249,7 @@ func (t *batching) join(ctx context.Context, timeout time.Duration, args []any) 
 		}
 		b = &batch{
 			ctx: context.WithoutCancel(ctx), deadline: m.deadline, timeout: timeout,
-			commands: make([]*Outgoing, 0, min(t.calls.Load(), 64)),
+			commands: make([]*Outgoing, 0, min(t.calls.Load(), usualBatch)),
 			full:     make(chan struct{}), brief: make(chan struct{}), done: make(chan struct{}),
 		}
 		b.inside, b.left = context.WithCancel(context.Background())

@@ -6,12 +6,15 @@ import (
 	"strings"
 )
 
+// framing is about the number of bytes that the protocol adds to an argument, or that a number takes.
+const framing = 16
+
 // Size returns the approximate size of a command in bytes.
 func Size(args []any) int {
 	n := 0
 	for _, arg := range args {
 		s, _ := arg.(string)
-		n += 16 + len(s)
+		n += framing + len(s)
 	}
 	return n
 }

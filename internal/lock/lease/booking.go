@@ -62,8 +62,12 @@ func (l *Lease) mayBook() bool {
 	return plain && k.Nodes.Direct && k.Expiry <= maxBookedExpiry
 }
 
-// grantCounts returns for how long after its request a grant is accepted. A later one would leave too little of the validity.
-func (l *Lease) grantCounts() time.Duration { return l.lock.Validity() / 4 }
+// A grant is accepted only within the first 1/grantShare of the validity. A later one would be safe too, but would leave the
+// holder too little time.
+const grantShare = 4
+
+// grantCounts returns for how long after its request a grant is accepted.
+func (l *Lease) grantCounts() time.Duration { return l.lock.Validity() / grantShare }
 
 // bookingNumber returns a number other than 0. Another user of the server who could guess it could forge a grant.
 func bookingNumber() uint64 {

@@ -9,8 +9,16 @@ import (
 
 // This file chooses the [request.Limits] for each kind of request.
 
-// maxReach limits the result of reach, because the latest answer of a node that hangs may have been very slow.
-const maxReach = 500 * time.Millisecond
+const (
+	// tripsOfATry is how many round trips a try may need: two if the node must load the script, and one as a margin.
+	tripsOfATry = 3
+
+	// maxReach limits the result of reach, because the latest answer of a node that hangs may have been very slow.
+	maxReach = 500 * time.Millisecond
+
+	// A fresh grant leaves at least 1/freshShare of the validity, which is enough for the first renewal.
+	freshShare = 3
+)
 
 // Limits returns the limits of a request whose answer is useful for the given time. A node timeout that the user has set
 // is a hard limit.
@@ -72,10 +80,11 @@ func (k *Lock) grantLimits() request.Limits {
 	return k.TryLimits(useful)
 }
 
-// freshFor returns the time in which a grant leaves a third of the validity. A call would rather try again than return a
-// lock that is about to expire.
+// freshFor returns the time in which a grant is fresh. A call would rather try again than return a lock that is about to
+// expire.
 func (k *Lock) freshFor() time.Duration {
-	return k.TryLimits((k.Validity() - k.Grace) / 3 * 2).QuorumTimeout
+	left := (k.Validity() - k.Grace) / freshShare
+	return k.TryLimits(left * (freshShare - 1)).QuorumTimeout
 }
 
 // prefersRetry reports whether a call declines the grant that q has received after the given time.
@@ -88,7 +97,7 @@ func (k *Lock) limitsOf(t Try) (limits request.Limits, retries bool) {
 	whole := k.grantLimits()
 	spendable := max(0, whole.QuorumTimeout-k.reach())
 	limits = whole.Less(min(t.Spent, spendable))
-	limits.InQueue = k.Expiry / 20 // as in redsync, so that the client and its circuit breaker see no earlier cancellation
+	limits.InQueue = request.RedsyncTimeout(k.Expiry) // so that the client and its circuit breaker see no earlier cancellation
 	if limits.Hard {
 		return limits, t.Left > 0 && !t.Decides
 	}
@@ -106,5 +115,5 @@ func (k *Lock) limitsOf(t Try) (limits request.Limits, retries bool) {
 // is longer than the node timeout of a short expiry.
 func (k *Lock) reach() time.Duration {
 	_, longest := k.Nodes.RoundTrips()
-	return min(3*longest, maxReach)
+	return min(tripsOfATry*longest, maxReach)
 }

@@ -35,6 +35,9 @@ func (s *Terms) RetryDelay(tries int) time.Duration {
 	return minRetryDelay + s.Machine.N(maxRetryDelay-minRetryDelay)
 }
 
+// The pauses of WithPolling range from 1/3 to 5/3 of the interval, as redsync's 50 to 250 ms do around their mean.
+const shortestPauseShare = 3
+
 // longestInterval keeps five thirds of the interval within a Duration.
 const longestInterval = math.MaxInt64 / 2
 
@@ -44,7 +47,7 @@ func (s *Terms) WaitingDelay(tries int) time.Duration {
 		return s.RetryDelay(tries)
 	}
 	interval := min(s.Polling.Interval, longestInterval)
-	shortest := max(interval/3, 1) // virtual time would stand still without a pause
+	shortest := max(interval/shortestPauseShare, 1) // virtual time would stand still without a pause
 	return shortest + s.Machine.N(interval+shortest)
 }
 

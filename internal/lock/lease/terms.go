@@ -6,6 +6,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/owner"
 )
 
@@ -67,7 +68,8 @@ func (s *Terms) Timeout() time.Duration {
 		return s.ofExpiry(s.timeoutShare())
 	}
 	expiry := s.keyExpiry()
-	return max(min(max(expiry/20, minTimeout), expiry/2, maxTimeout), 1)
+	usual := max(request.RedsyncTimeout(expiry), minTimeout)
+	return max(min(usual, expiry/2, maxTimeout), 1) // a short lock keeps half of its expiry for the work
 }
 
 // ofExpiry returns a fraction of the expiry as a timeout.

@@ -23,7 +23,7 @@ func (n *Node) prepareAwaited(ctx context.Context, req *nodeRequest) context.Con
 	case !n.traits.HasQueue: // the client would return an acquire that is still under way
 		req.uncancelled = true
 	case req.Retries: // a client that obeys deadlines then leaves a dead connection, but not earlier than with redsync
-		timeout = min(max(n.suspectLimit(req), req.Expiry/20), scope.AwaitLimit)
+		timeout = min(max(n.suspectLimit(req), request.RedsyncTimeout(req.Expiry)), scope.AwaitLimit)
 	}
 	req.SetAwaited(quorumTimeout, timeout)
 	return scope.Awaited(ctx)

@@ -36,6 +36,19 @@ const (
 	// A client with at most fewConnections might have no connection left for the program if several probes are under way.
 	fewConnections = 8
 
+	// Work that could fill the pool leaves 1/spareShare of the connections to the program's commands. The work of waiting
+	// calls also leaves at least minSpare connections, unless that is more than half of the pool.
+	spareShare = 4
+	minSpare   = 4
+
+	// If the pool has no known size, a call with many names has minWorkers, or one worker for namesPerWorker names. Its last
+	// lock is then acquired within about 20 round trips.
+	minWorkers     = 32
+	namesPerWorker = 20
+
+	// If the client fails commands instead of letting them wait, top-ups use only 1/topUpShare of the connections.
+	topUpShare = 4
+
 	maxSenders = 32 // of pending releases, and of top-ups
 	unlimited  = 1 << 20
 )
@@ -63,13 +76,13 @@ func (n PoolSize) Askers() int {
 	if n == 0 {
 		return pool.MaxPermits // the client probably shares its connections between requests, or has no limit
 	}
-	return int(max(1, n/2, n-max(n/4, 4)))
+	return int(max(1, n/2, n-max(n/spareShare, minSpare)))
 }
 
 // Workers returns how many goroutines may work for a call with so many names, and for all such calls of a Locker.
 func (n PoolSize) Workers(names int) (ofCall, ofLocker int) {
 	if n == 0 {
-		return max(32, names/20), unlimited
+		return max(minWorkers, names/namesPerWorker), unlimited
 	}
 	return n.Askers(), n.Askers()
 }
@@ -82,7 +95,7 @@ func (c *Description) TopUps() int {
 	case c.Absorbs():
 		return c.poolSize.Askers()
 	}
-	return max(1, int(c.poolSize)/4) // the client would fail the program's commands
+	return max(1, int(c.poolSize)/topUpShare)
 }
 
 // Absorbs reports whether any number of commands can wait in the client, without failing or dialling for each of them.
@@ -99,7 +112,7 @@ func (n PoolSize) pendingReleases() int {
 // probes returns how many probes may be under way beside so many requests. If the idle connections need several waves
 // anyway, the probes leave about half of the free connections.
 func (n PoolSize) probes(underWay, idle int) int {
-	switch most := int(n-n/4) - underWay; {
+	switch most := int(n-n/spareShare) - underWay; {
 	case n == 0:
 		return unlimited
 	case n <= fewConnections:

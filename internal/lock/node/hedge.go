@@ -17,6 +17,9 @@ const maxAttempts = 8
 // strayWait is the minimum time for which an overtaken attempt of an acquire waits for its reply.
 const strayWait = time.Second
 
+// Even on a busy server, an attempt is overdue after 1/overdueShare of the quorum timeout. The rest is left for a probe and a hedge.
+const overdueShare = 3
+
 // A hedgedRequest waits for the answer to a request without a hard limit, and may send that request again meanwhile. Each
 // sending is an attempt: first the original, and then the hedges.
 //
@@ -235,7 +238,7 @@ const (
 
 func (h *hedgedRequest) suspicion(now time.Time) suspicion {
 	usual := 2 * time.Duration(h.node.slowest.Load()) // a busy server would otherwise receive probes again and again
-	overdue := h.sent.Add(max(h.interval(), min(usual, h.QuorumTimeout/3, UsualQuorumTimeout)))
+	overdue := h.sent.Add(max(h.interval(), min(usual, h.QuorumTimeout/overdueShare, UsualQuorumTimeout)))
 	switch {
 	case h.overtaken:
 		return dead

@@ -8,10 +8,12 @@ import (
 	"github.com/redlatch/redlatch/internal/scope"
 )
 
-// A failed call waits for its cleanup for three of the server's round trips, within these bounds.
+// A failed call waits for its cleanup for lingerTrips of the server's round trips, within these bounds. That covers a release
+// whose script must be loaded first.
 const (
-	minLinger = 20 * time.Millisecond
-	maxLinger = 250 * time.Millisecond
+	lingerTrips = 3
+	minLinger   = 20 * time.Millisecond
+	maxLinger   = 250 * time.Millisecond
 )
 
 // maxAfterWork limits the node timeout for [request.AfterWork].
@@ -22,7 +24,7 @@ func (n *Node) Linger(why request.Linger, timeout time.Duration) time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := time.Now()
-	short := min(max(3*n.Latency(), minLinger), maxLinger, timeout)
+	short := min(max(lingerTrips*n.Latency(), minLinger), maxLinger, timeout)
 	beforeRelease := min(short/2, maxLinger-short) // together with the wait for the release, at most maxLinger
 	switch {
 	case n.condition(now, timeout) == Unresponsive:

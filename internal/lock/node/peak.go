@@ -51,8 +51,11 @@ func (h *hedgedRequest) requeue(err error) error {
 	return nil
 }
 
-// worthRequeuing reports whether a grant would still be useful. The validity counts from the first attempt, and in a peak, the
+// A try waits in a peak for at most 1/peakShare of the expiry. The validity counts from the first attempt, and in a peak, the
 // first renewal needs much time.
+const peakShare = 3
+
+// worthRequeuing reports whether a grant would still be useful.
 func (h *hedgedRequest) worthRequeuing() bool {
-	return h.inPeak < h.Expiry/3 && h.left() > 0 && (h.Caller.Needs() || h.IsLastRelease())
+	return h.inPeak < h.Expiry/peakShare && h.left() > 0 && (h.Caller.Needs() || h.IsLastRelease())
 }

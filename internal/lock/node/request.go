@@ -21,6 +21,13 @@ const (
 
 	// queuedLatency is the latency from which an answer has probably waited for a connection.
 	queuedLatency = time.Second
+
+	// A request looks at a silent node stepsPerInterval times in each interval, so that a hedge soon follows a probe's answer.
+	stepsPerInterval = 4
+
+	// Server.slowest loses 1/slowestFades of its value with each answer, so it forgets one slow answer after a few dozen fast
+	// ones. It only delays probes.
+	slowestFades = 16
 )
 
 // A nodeRequest is a request on its way to one node.
@@ -69,7 +76,9 @@ func (r *nodeRequest) promptWait(ctx context.Context) (context.Context, time.Dur
 const unwatched = 50 * time.Millisecond
 
 // pace returns the time between two steps while the node is silent.
-func (r *nodeRequest) pace() time.Duration { return max(r.interval()/4, time.Millisecond) }
+func (r *nodeRequest) pace() time.Duration {
+	return max(r.interval()/stepsPerInterval, time.Millisecond)
+}
 
 // spacing returns the time between two probes for req that no idle connection calls for.
 func (n *Node) spacing(req *nodeRequest) time.Duration {
@@ -154,7 +163,8 @@ func (n *Node) measure(sent time.Time, err error) {
 		took := int64(time.Since(sent))
 		n.answered.Add(1)
 		n.took.Store(took)
-		n.slowest.Store(max(took, n.slowest.Load()/16*15))
+		faded := n.slowest.Load() / slowestFades * (slowestFades - 1)
+		n.slowest.Store(max(took, faded))
 	}
 }
 

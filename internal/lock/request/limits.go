@@ -25,6 +25,9 @@ func HardLimit(timeout time.Duration) Limits {
 	return Limits{Timeout: timeout, QuorumTimeout: timeout, Hard: true}
 }
 
+// RedsyncTimeout returns how long redsync waits for a server by default: 5 % of the expiry.
+func RedsyncTimeout(expiry time.Duration) time.Duration { return expiry / 20 }
+
 // WithTimeout returns l with another node timeout.
 func (l Limits) WithTimeout(timeout time.Duration) Limits {
 	if l.Hard {

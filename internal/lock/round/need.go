@@ -63,7 +63,7 @@ func (r *Round) limit() time.Duration {
 	case n == needsNothing:
 		return r.q.Limits.Timeout
 	case n == needsCastingVote: // the client blocks other clients meanwhile, so it waits only as long as redsync does
-		return min(max(r.q.Limits.Timeout, r.q.Expiry/20), r.q.QuorumTimeout)
+		return min(max(r.q.Limits.Timeout, request.RedsyncTimeout(r.q.Expiry)), r.q.QuorumTimeout)
 	}
 	return r.q.QuorumTimeout
 }

@@ -21,6 +21,12 @@ const (
 
 	// maxOccupiedDelay limits the time between two looks at a node on which another client has the key.
 	maxOccupiedDelay = time.Second
+
+	// Even a short lock has time for attemptsPerExpiry attempts.
+	attemptsPerExpiry = 8
+
+	// A key counts as complete if it expires at most 1/ttlToleranceShare of the expiry early. That is the usual clock drift.
+	ttlToleranceShare = 100
 )
 
 // A TopUp sets the key of a held lock on the nodes that have missed its latest acquire or extension. A round returns at the
@@ -128,7 +134,7 @@ func (u *TopUp) withoutSlow(some quorum.Set) quorum.Set {
 // judgeLook returns the result of an attempt that has not found node i free.
 func (u *TopUp) judgeLook(i int, look *Tally) (node.Progress, time.Duration) {
 	found := look.Answers[i]
-	drift := u.Request.Expiry / 100
+	drift := u.Request.Expiry / ttlToleranceShare
 	switch {
 	case look.Votes.Yes|look.Other == 0:
 		return progressAfter(look.Err(i)), 0
@@ -221,9 +227,9 @@ func (u *TopUp) left() time.Duration { return u.Expires.Left(u.Machine.Now()) }
 // age returns the time since the quorum was asked for these keys.
 func (u *TopUp) age() time.Duration { return u.Request.Expiry - u.left() }
 
-// delay returns the time until the next attempt for keys of the given age. Even a short lock has time for several attempts.
+// delay returns the time until the next attempt for keys of the given age.
 func (u *TopUp) delay(age time.Duration) time.Duration {
-	return min(max(age, topUpDelay), maxOccupiedDelay, u.Request.Expiry/8)
+	return min(max(age, topUpDelay), maxOccupiedDelay, u.Request.Expiry/attemptsPerExpiry)
 }
 
 // progressAfter returns the result of an attempt that has failed. The error is nil if a pool has not returned.

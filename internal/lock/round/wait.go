@@ -12,6 +12,9 @@ import (
 // faster.
 const minRemainingWait = 20 * time.Millisecond
 
+// A node that needs more than peerFactor times as long as the quorum is slow, and no call waits for it.
+const peerFactor = 2
+
 // WaitForRemaining waits for the nodes that had not answered when the round was decided. It stops waiting at the given
 // time, or when ctx ends. Callers use the additional answers to list every node in an error, or to check that a release
 // has succeeded.
@@ -42,7 +45,7 @@ func (r *Round) WaitForPeers(ctx context.Context, t *Tally) {
 			t.count(i, pool.Answer{}, errSlow)
 		}
 	}
-	wait := 2 * now.Sub(r.start)
+	wait := peerFactor * now.Sub(r.start)
 	if !r.q.Hard {
 		wait = min(wait, r.q.Limits.Timeout, r.q.QuorumTimeout-now.Sub(r.start))
 	}
@@ -52,7 +55,7 @@ func (r *Round) WaitForPeers(ctx context.Context, t *Tally) {
 // RemainingDeadline returns the time at which a call should stop waiting for the remaining nodes once a round is
 // decided. The deadline depends on how long the decision took, so that the call does not wait for much slower nodes.
 func RemainingDeadline(timeout, elapsed time.Duration) time.Time {
-	return time.Now().Add(min(timeout, max(minRemainingWait, 2*elapsed)))
+	return time.Now().Add(min(timeout, max(minRemainingWait, peerFactor*elapsed)))
 }
 
 // A wakeUp tells why the wait for an answer has ended.
