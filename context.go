@@ -157,7 +157,7 @@ func (c *lockContext) isLost() bool {
 // end stops the renewals and releases the locks. It returns the errors that concern the locks, such as ErrLost. Pass true
 // if the caller's work has succeeded: the servers then keep the locks for as long as WithMinHold requires.
 func (c *lockContext) end(done bool) (reasons []error) {
-	for _, k := range c.locks { // cancel first: after a release, another client can acquire the lock
+	for _, k := range c.locks { // Exclusion: cancel first, because another client can acquire the lock after a release
 		reasons = appendKinds(reasons, k.stop()...)
 	}
 	retain := time.Duration(0)

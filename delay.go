@@ -59,7 +59,7 @@ func (c *lockContext) waitForStart() (err error) {
 			err = c.joinErrors(withoutNotReleased(c.end(false)), l.mutex.failed(reasons...))
 		}
 	}()
-	over := time.NewTimer(l.mutex.startDelay) // on the monotonic clock: a step of the wall clock must not shorten the delay
+	over := time.NewTimer(l.mutex.startDelay) // Exclusion: a step of the wall clock must not shorten the delay
 	defer over.Stop()
 	e := Event{Kind: Delaying, Delay: l.mutex.startDelay}
 	e.setLock(l)

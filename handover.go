@@ -72,7 +72,7 @@ func (m *Mutex) obtain(ctx context.Context) (*acquisition, error) {
 
 // changeValue gives the lock l a new value and its full expiry, and returns the lock with that value.
 func (m *Mutex) changeValue(ctx context.Context, l *acquisition, value string) (*acquisition, error) {
-	start := m.terms.Machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
+	start := m.terms.Machine.Now() // Exclusion: read before sending, so that the lock expires here first (S3)
 	if err := m.stopWorkAndRelease(ctx, l, lease.Ending{Retain: m.terms.Expiry, Successor: value, AfterWork: true}); err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 )
 
 const (
+	// Exclusion: a server's clock may run faster than the client's by this fraction (S15).
 	defaultDriftFactor = 0.01
 
 	// minCounterTTL keeps fencing tokens rising after the usual steps of a clock, such as a leap second or a correction

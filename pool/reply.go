@@ -30,6 +30,8 @@ func (c *conversation) read(cmd prepared, reply any) (Answer, error) {
 }
 
 // setAnswer converts the reply of a plain SET into an Answer.
+//
+// Exclusion: here and in the other functions of this file, only a reply that confirms the key becomes a Yes.
 func setAnswer(reply any) (Answer, error) {
 	switch reply {
 	case "OK":

@@ -120,7 +120,7 @@ func (r Rule) Plain() bool { return r.halves[0] == r.halves[1] }
 func (r Rule) Judge(v Votes) Verdict {
 	verdict := Won
 	for _, half := range r.halves {
-		enough := half.Len()/2 + 1
+		enough := half.Len()/2 + 1 // Exclusion: two majorities always share a node, which has only one key
 		switch {
 		case (half &^ v.No).Len() < enough:
 			return Lost

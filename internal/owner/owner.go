@@ -21,7 +21,11 @@ import (
 )
 
 const (
-	size     = 17 // length of the random part in bytes; redsync uses 16 bytes, so its base64 padding differs
+	// size is the length of the random part in bytes. Redsync uses 16 bytes, so its base64 padding differs.
+	//
+	// Exclusion: two clients with the same value would release each other's keys (S1).
+	size = 17
+
 	encoded  = 24 // length of the random part in characters
 	retained = "/retained"
 )

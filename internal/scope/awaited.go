@@ -6,6 +6,8 @@ import (
 )
 
 // AwaitLimit is how long a command is awaited, in case the client has no timeouts.
+//
+// Exclusion: a release of a recurring value that arrives even later can delete the key of the next lock with that value.
 const AwaitLimit = 30 * time.Second
 
 // Awaited returns the context for commands that must not stay with the client after their request has returned. If the

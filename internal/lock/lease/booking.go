@@ -87,6 +87,8 @@ func (l *Lease) IsGrant(number uint64) bool {
 }
 
 // Accept holds the lock after [Lease.IsGrant] has returned true.
+//
+// Exclusion: the validity counts from before the request that has booked, and not from the notification.
 func (l *Lease) Accept(ctx context.Context) Outcome {
 	k, b := l.lock, l.booking
 	q := l.queuedRequest(Try{}, Entry{})

@@ -83,6 +83,9 @@ func (l *Lease) tooLate(now time.Time, by Arbiter) bool {
 
 // prolong records that a quorum has extended the lock, which is now valid between the two given times. It fails if the
 // answers have come too late. A released lock stays released.
+//
+// Exclusion: the new validity counts from before the request, and an expired or released lock never becomes valid again
+// (S11).
 func (l *Lease) prolong(start time.Time, until machine.Deadline, by Arbiter) *Failure {
 	l.mu.Lock()
 	defer l.mu.Unlock()

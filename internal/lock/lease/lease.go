@@ -113,6 +113,8 @@ func (s *Terms) validUntil(start time.Time) machine.Deadline {
 }
 
 // Validity returns how long a lock is valid: its expiry, minus an allowance for clock drift (S7).
+//
+// Exclusion: the client must stop counting on its lock before any node of its quorum expires the key.
 func (s *Terms) Validity() time.Duration {
 	expiry := s.Expiry.Truncate(time.Millisecond) // nodes count in whole milliseconds
 	valid := expiry - time.Duration(float64(expiry)*s.DriftFactor)

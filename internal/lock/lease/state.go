@@ -80,6 +80,8 @@ func (l *Lease) Holds() bool {
 }
 
 // ForfeitIfExpired implements [round.Owner].
+//
+// Exclusion: a key that is set after the validity has ended hides another client's turn.
 func (l *Lease) ForfeitIfExpired() (holds bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -26,6 +26,8 @@ const (
 	// expiryPrecision is a safety margin from Redlock. A client treats its lock as expired this much earlier, in
 	// addition to the allowance of WithDriftFactor. The margin covers two inaccuracies: servers expire keys with a
 	// precision of a millisecond, and clocks can drift apart by another millisecond in a short time.
+	//
+	// Exclusion: with a smaller margin, a key could expire within the validity.
 	expiryPrecision = 2 * time.Millisecond
 )
 

@@ -70,7 +70,7 @@ func (d Debt) After(q *request.Spec, r Receipt) Debt {
 		return d.again(d.times, 0)
 	case r.Queued && !q.Final: // the entry remains, but is not worth the risk of repeating a final release
 		return d.again(d.times, 0)
-	case deleted && q.Final:
+	case deleted && q.Final: // Exclusion: see request.Spec.Final
 		return Debt{}
 	case !d.Looms(), deleted && !d.several:
 		if r.Early {

@@ -60,7 +60,7 @@ func (c *call) queueUp(ctx context.Context, s waitRules, first *lease.Outcome) *
 	switch {
 	case !w.seating.seated(): // any keys that the failed try has set would block the goroutine that has the seat
 		k.release(ctx, false)
-	case w.last.Resent: // a late attempt can still set the key, which is safe to release only if no lock had its value
+	case w.last.Resent: // Exclusion: a late attempt can set the key, which is safe to release only if no lock had its value
 		k.release(ctx, false)
 	default:
 		k.resolve(ctx)

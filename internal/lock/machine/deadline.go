@@ -27,6 +27,8 @@ func (d Deadline) Left(now time.Time) time.Duration {
 }
 
 // Passed reports whether the deadline has passed at the given time.
+//
+// Exclusion: either clock alone could let the validity outlast the key.
 func (d Deadline) Passed(now time.Time) bool {
 	return !now.Before(d.at) || !now.Round(0).Before(d.at)
 }

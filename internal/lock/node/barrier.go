@@ -62,6 +62,8 @@ func (b *Barrier) Done() {
 }
 
 // Before returns the channel of the Barrier that q must wait for, or nil.
+//
+// Exclusion: a request that overtook the release would lose its key to that release.
 func (bs *Barriers) Before(q *request.Spec) <-chan struct{} {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()

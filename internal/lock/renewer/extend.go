@@ -50,7 +50,7 @@ func (r *Renewal) renew() {
 		r.group.Gate.Leave(admission, false)
 		return
 	}
-	start := r.now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
+	start := r.now() // Exclusion: read before sending, so that the lock expires here first (S3)
 	limits, alone := r.beginRequest(start)
 	answered := r.warnIfUnanswered(ctx, start, limits)
 	e := r.lease.Extend(ctx, start, limits, lease.ByClock)

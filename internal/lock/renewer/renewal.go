@@ -244,6 +244,8 @@ func (r *Renewal) end(cause Cause) {
 
 // checkDeadlines records whether the lock has expired by the given time, or the limit of WithMaxHold is reached. The caller
 // must hold mu, and must call unlockAndAnnounce.
+//
+// Exclusion: the work is cancelled when the validity ends, whatever a renewal is waiting for.
 func (r *Renewal) checkDeadlines(now time.Time) {
 	switch {
 	case r.deadline().Passed(now):

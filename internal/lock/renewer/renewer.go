@@ -39,6 +39,8 @@ type Lock struct {
 }
 
 // clockInterval is the time between two checks of the clocks.
+//
+// Exclusion: after a suspension of the machine, the work under an expired lock can continue for this long.
 const clockInterval = 100 * time.Millisecond
 
 // NewLock returns a Lock that uses the clocks of m. The Renewer runs the callback at the time set with [Renewer.Due].

@@ -42,6 +42,8 @@ func (c *Claim) abortOnly(ctx context.Context, n *node.Node, q request.Spec) {
 // GiveBack sends the release q to the nodes that have granted the lock, and reports whether the client can reuse the
 // value. That requires all of them to confirm the release, and no repeated or hedged release to follow. Such a request could
 // otherwise delete the key of a later grant, after the client has counted that vote.
+//
+// Exclusion: a wrong "true" would let the client count a key that is about to be deleted.
 func (ns *Nodes) GiveBack(ctx context.Context, c *Claim, q request.Spec, granted quorum.Set, until time.Time) bool {
 	t, r := ns.askSome(ctx, c, q, granted)
 	r.WaitForRemaining(ctx, &t, until)

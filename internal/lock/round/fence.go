@@ -26,6 +26,8 @@ var (
 // The key still stays on the node while the lock is held, and the node's vote does count when the lock is extended.
 // This is safe, because the key excludes other clients. If another client requires a fencing token or the restart
 // guard, the node's vote does not count for that client either.
+//
+// Exclusion: a node that has not checked the restart guard may have lost the key of another holder.
 func noVote(req *pool.Request, a pool.Answer) error {
 	switch {
 	case a.State != pool.Yes:
