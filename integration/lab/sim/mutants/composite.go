@@ -15,11 +15,11 @@ var compositeMutants = []mutant{
 	},
 	{
 		"permit number twice", "two permits have the same number",
-		[]edit{{"internal/lock/lease/lease.go", "return l.permit", "return l.permit &^ 1"}}, 500,
+		[]edit{{"internal/lock/lease/state.go", "return l.permit", "return l.permit &^ 1"}}, 500,
 	},
 	{
 		"permit without quorum", "a call keeps a permit that a single node has granted",
-		[]edit{{"internal/lock/lease/acquire.go", "o.Verdict !=", "(k.Permits == 1 || o.Votes.Yes == 0) && o.Verdict !="}}, 2000,
+		[]edit{{"internal/lock/lease/lease.go", "o.Verdict !=", "(k.Permits == 1 || o.Votes.Yes == 0) && o.Verdict !="}}, 2000,
 	},
 	{
 		"last permit unused", "a call waits although its last permit is free",
@@ -28,8 +28,8 @@ var compositeMutants = []mutant{
 	{
 		"permit renews the name", "a renewal extends the plain lock instead of the permit",
 		[]edit{
-			{"internal/lock/lease/extend.go", "t, vote := k.Nodes.Ask(ctx, &l.claim, ", "q := ("},
-			{"internal/lock/lease/extend.go", "Passed(start)))", "Passed(start)))\n\tq.Name = k.Key\n\tt, vote := k.Nodes.Ask(ctx, &l.claim, q)"},
+			{"internal/lock/lease/extend.go", "t, vote := k.Nodes.CollectVotes(ctx, &l.claim, ", "q := ("},
+			{"internal/lock/lease/extend.go", "Passed(start)))", "Passed(start)))\n\tq.Name = k.Key\n\tt, vote := k.Nodes.CollectVotes(ctx, &l.claim, q)"},
 		}, 500,
 	},
 	{

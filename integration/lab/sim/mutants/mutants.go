@@ -29,11 +29,11 @@ var lockMutants = []mutant{
 	},
 	{
 		"no drift", "the drift factor is ignored",
-		[]edit{{"internal/lock/lease/settings.go", "*s.DriftFactor", "*0"}}, 10000,
+		[]edit{{"internal/lock/lease/lease.go", "*s.DriftFactor", "*0"}}, 10000,
 	},
 	{
 		"Until from reply", "after Lock, Until counts from the time of the replies, not of the request",
-		[]edit{{"internal/lock/lease/acquire.go", "o.Elapsed =", "start, until = now, k.validUntil(now)\n\to.Elapsed ="}}, 10000,
+		[]edit{{"internal/lock/lease/lease.go", "o.Elapsed =", "start, until = now, k.validUntil(now)\n\to.Elapsed ="}}, 10000,
 	},
 	{
 		"Until from Extend reply", "after Extend, Until counts from the time of the replies",
@@ -41,7 +41,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"expired lock", "Lock returns a lock that has already expired",
-		[]edit{{"internal/lock/lease/acquire.go", "until.Passed(now),", ""}}, 10000,
+		[]edit{{"internal/lock/lease/lease.go", "until.Passed(now),", ""}}, 10000,
 	},
 	{
 		"wall clock alone", "Until follows only the wall clock",
@@ -53,15 +53,15 @@ var lockMutants = []mutant{
 	},
 	{
 		"release by DEL", "a release deletes the key even if another client owns it",
-		[]edit{{"pool/redis.go", "cmd.helpers = wanted\n", "cmd.helpers = wanted\n\tif wanted == 0 && c.Op == Release {\n\t\tcmd.args = []any{\"DEL\", c.Name}\n\t}\n"}}, 2000,
+		[]edit{{"pool/eval.go", "cmd.helpers = wanted\n", "cmd.helpers = wanted\n\tif wanted == 0 && c.Op == Release {\n\t\tcmd.args = []any{\"DEL\", c.Name}\n\t}\n"}}, 2000,
 	},
 	{
 		"helper keys required", "an operation fails if a server refuses helper keys",
-		[]edit{{"pool/redis.go", "cmd.helpers != c.required()", "false"}}, 10000,
+		[]edit{{"pool/conversation.go", "cmd.helpers != c.required()", "false"}}, 10000,
 	},
 	{
 		"commands out of order", "a command does not wait for earlier commands to the same node",
-		[]edit{{"internal/lock/round/lane.go", "l.queue = append(l.queue, t)\n", "go t.do(i)\n"}}, 1000,
+		[]edit{{"internal/lock/round/round.go", "if l.add(t) {", "if l.busy {\n\t\tgo t.vote(i)\n\t} else if l.add(t) {"}}, 1000,
 	},
 	{
 		"no release after cancel", "a failed acquire is not released if the caller's context has ended",
@@ -83,16 +83,16 @@ var lockMutants = []mutant{
 		"late vote", "a node's vote counts even if it arrives after the node timeout",
 		[]edit{
 			{"quorum/quorum.go", "case v.Yes.Has(i) || v.No.Has(i):", "case v.Yes.Has(i):\n\tcase yes && v.No.Has(i):\n\t\tv.No &^= 1 << i\n\t\tv.Yes = v.Yes.With(i)\n\tcase v.No.Has(i):"},
-			{"internal/lock/round/round.go", "for !t.complete() && (len(r.answers) > 0 || time.Now().Before(until)) {", "for {"},
+			{"internal/lock/round/wait.go", "for !t.complete() && (len(r.answers) > 0 || time.Now().Before(until)) {", "for {"},
 		}, 20000,
 	},
 	{
 		"repair is a vote", "a node whose key Extend has restored counts as one that still had it",
-		[]edit{{"internal/lock/round/lane.go", "r.claim.restores(q, a)", "q.Op == pool.Extend && a.State == pool.Absent && r.claim.Owner.Valid()"}}, 10000,
+		[]edit{{"internal/lock/round/round.go", "t.claim.restores(t.request, a)", "t.request.Op == pool.Extend && a.State == pool.Absent && t.claim.Owner.Valid()"}}, 10000,
 	},
 	{
 		"Extend creates a key", "Extend sets a key that no longer exists",
-		[]edit{{"pool/redis.go", "a, err := c.stateAnswer(reply)\n", "a, err := c.stateAnswer(reply)\n\tif a.State == Absent && c.Op == Extend {\n\t\tc.Op, c.Fence, c.Explain = Acquire, 0, true\n\t\treturn c.ask()\n\t}\n"}}, 10000,
+		[]edit{{"pool/reply.go", "a, err := c.stateAnswer(reply)\n", "a, err := c.stateAnswer(reply)\n\tif a.State == Absent && c.Op == Extend {\n\t\tc.Op, c.Fence, c.Explain = Acquire, 0, true\n\t\treturn c.ask()\n\t}\n"}}, 10000,
 	},
 	{
 		"Extend after Until", "Extend succeeds after Until",
@@ -100,7 +100,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"Unlock without a key", "Unlock returns nil although the key no longer existed",
-		[]edit{{"internal/lock/round/account.go", "a.Resent && c.Owner.Valid()", "a.State == pool.Absent"}}, 10000,
+		[]edit{{"internal/lock/round/round.go", "a.Resent && c.Owner.Valid()", "a.State == pool.Absent"}}, 10000,
 	},
 	{
 		"waits for all nodes", "a call waits for the answers of all nodes, not of a quorum",
@@ -116,7 +116,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"Lock needs all nodes", "Lock fails if any node fails, although a quorum has granted the lock",
-		[]edit{{"internal/lock/lease/acquire.go", "o.Verdict !=", "o.Unknown != 0 || o.Verdict !="}}, 1000,
+		[]edit{{"internal/lock/lease/lease.go", "o.Verdict !=", "o.Unknown != 0 || o.Verdict !="}}, 1000,
 	},
 	{
 		"Extend needs all nodes", "Extend fails if any node fails, although a quorum has extended the lock",
@@ -134,7 +134,7 @@ var lockMutants = []mutant{
 		"notification is a lock", "a waiting client treats the notification of a handover as the lock itself, and does not claim the key",
 		[]edit{
 			{"internal/lock/line/queued.go", "k.listen(", "if k.agree(k.notices) {\n\t\tk.last.Won = true\n\t\tattempt.Assume()\n\t\treturn nil\n\t}\n\tk.listen("},
-			{"internal/lock/lease/lease.go", "var _ ", "func (l *Lease) Assume() { now := l.now(); l.hold(now, now, l.lock.validUntil(now)) }\n\nvar _ "},
+			{"internal/lock/lease/state.go", "var _ ", "func (l *Lease) Assume() { now := l.now(); l.hold(now, now, l.lock.validUntil(now)) }\n\nvar _ "},
 		}, 1000,
 	},
 	{
@@ -153,7 +153,7 @@ var lockMutants = []mutant{
 		"Until from renewal reply", "after a renewal by Do, Until counts from the time of the replies",
 		[]edit{
 			{"internal/lock/renewer/extend.go", "r.Record(e)", "r.Record(e)\n\tif e.Failure == nil {\n\t\tr.lease.Restart()\n\t}"},
-			{"internal/lock/lease/lease.go", "var _ ", "func (l *Lease) Restart() { now := l.now(); l.prolong(now, l.lock.validUntil(now), ByClock) }\n\nvar _ "},
+			{"internal/lock/lease/state.go", "var _ ", "func (l *Lease) Restart() { now := l.now(); l.prolong(now, l.lock.validUntil(now), ByClock) }\n\nvar _ "},
 		}, 20000,
 	},
 	{
@@ -196,7 +196,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"fence not sent", "nodes that have issued a lower fencing token do not learn the token of the lock",
-		[]edit{{"internal/lock/lease/acquire.go", "l.fence == 0", "true"}}, 10000,
+		[]edit{{"internal/lock/lease/lease.go", "l.fence != 0", "false"}}, 10000,
 	},
 	{
 		"fence without value", "nodes are asked to confirm a fencing token without its value",
@@ -254,7 +254,7 @@ var lockMutants = []mutant{
 		"renewed after Release", "the lock of a Held is renewed after Release",
 		[]edit{
 			{"held.go", "h.ctx.joinErrors(h.ctx.end(true), nil)", "h.ctx.locks[0].releaseOnly(context.WithoutCancel(h.ctx.caller))"},
-			{"renewed.go", "var _ ", "func (k *renewedLock) releaseOnly(ctx context.Context) error {\n\tk.cancel(errReleased)\n\tk.keeper = nil\n\treturn k.mutex.unlock(ctx, k.acquisition, lease.Ending{Retain: k.remainingMinHold()})\n}\n\nvar _ "},
+			{"renewed.go", "var _ ", "func (k *renewedLock) releaseOnly(ctx context.Context) error {\n\tk.cancel(errReleased)\n\tk.keeper = nil\n\treturn k.mutex.releaseAndReport(ctx, k.acquisition, lease.Ending{Retain: k.remainingMinHold()})\n}\n\nvar _ "},
 			{"internal/lock/renewer/extend.go", "e.Gone", "e.Gone && !r.lease.Ended()"},
 			{"internal/lock/lease/extend.go", "held:\n\t\treturn l.", "held && l.until.IsZero():\n\t\treturn l."},
 		}, 10000,
@@ -265,6 +265,6 @@ var lockMutants = []mutant{
 	},
 	{
 		"error of reacquire ignored", "the drop-in's Extend returns nil although it could not acquire an expired lock again",
-		[]edit{{"acquisition.go", "m.limits(1))", "m.limits(1))\n\tif err != nil {\n\t\treturn nil\n\t}"}}, 10000,
+		[]edit{{"acquisition.go", "m.budget(1))", "m.budget(1))\n\tif err != nil {\n\t\treturn nil\n\t}"}}, 10000,
 	},
 }

@@ -31,7 +31,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"impatient Unlock", "Unlock ends after the node timeout",
-		[]edit{{"internal/lock/lease/release.go", "r.Wait, r.Lingerer", "r.request = r.request.Hardened()\n\tr.Wait, r.Lingerer"}}, 5000,
+		[]edit{{"internal/lock/lease/lease.go", "r.Wait, r.Lingerer", "r.request = r.request.Hardened()\n\tr.Wait, r.Lingerer"}}, 5000,
 	},
 	{
 		"skipped node not needed", "a call does not ask an unresponsive node, although the quorum needs it",
@@ -45,13 +45,13 @@ var patienceMutants = []mutant{
 		}, 5000,
 	},
 	{
-		"Until from second copy", "after a repeated acquire, Until counts from the second copy",
+		"Until from hedge", "after a repeated acquire, Until counts from the hedge",
 		[]edit{
 			{"pool/answer.go", "\tResent bool\n", "\tResent bool\n\tDelay time.Duration\n"},
-			{"internal/lock/node/exchange.go", "r.Resent = r.Resent ||", "r.Delay = e.sent.Sub(e.start)\n\tr.Resent = r.Resent ||"},
+			{"internal/lock/node/hedge.go", "r.Resent = r.Resent ||", "r.Delay = h.sent.Sub(h.start)\n\tr.Resent = r.Resent ||"},
 			{"internal/lock/round/tally.go", "\trule   quorum.Rule\n", "\trule   quorum.Rule\n\tDelay time.Duration\n"},
 			{"internal/lock/round/tally.go", "\tt.Votes.Cast(", "\tt.Delay = a.Delay\n\tt.Votes.Cast("},
-			{"internal/lock/lease/acquire.go", "\to.Elapsed = now", "\tuntil = k.validUntil(start.Add(o.Delay))\n\to.Elapsed = now"},
+			{"internal/lock/lease/lease.go", "\to.Elapsed = now", "\tuntil = k.validUntil(start.Add(o.Delay))\n\to.Elapsed = now"},
 		}, 5000,
 	},
 	{
@@ -64,11 +64,11 @@ var patienceMutants = []mutant{
 	},
 	{
 		"no room for probes", "renewals keep all connections of a small pool, although these connections are dead",
-		[]edit{{"internal/lock/node/errand.go", "hurried := n.hurries(", "hurried := false && n.hurries("}}, 2000,
+		[]edit{{"internal/lock/node/node.go", "makesRoom := n.mustMakeRoom(", "makesRoom := false && n.mustMakeRoom("}}, 2000,
 	},
 	{
 		"late first probe", "a call trusts a dead connection for a second, even if it has less time",
-		[]edit{{"internal/lock/node/exchange.go", "max(e.interval(), min(usual,", "max(time.Second, min(usual,"}}, 10000,
+		[]edit{{"internal/lock/node/hedge.go", "max(h.interval(), min(usual,", "max(time.Second, min(usual,"}}, 10000,
 	},
 	{
 		"idle connections not tried", "a call gives up, although only the client's idle connections are dead",
@@ -88,7 +88,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"patience without end", "a call waits for a minute",
-		[]edit{{"internal/lock/node/errand.go", "const MaxPatience = 3 * time.Second", "const MaxPatience = time.Minute"}}, 5000,
+		[]edit{{"internal/lock/node/request.go", "const UsualQuorumTimeout = 3 * time.Second", "const UsualQuorumTimeout = time.Minute"}}, 5000,
 	},
 	{
 		"patience after validity", "a call keeps waiting although the lock has expired",
@@ -100,6 +100,6 @@ var patienceMutants = []mutant{
 var resendMutants = []mutant{
 	{
 		"stray sent again", "an overtaken acquire is repeated when its connection is closed, and sets the key of a released lock",
-		[]edit{{"internal/lock/node/exchange.go", "e.cancel()\n\tcollect", "time.AfterFunc(e.replyWait(), e.cancel)\n\tcollect"}}, 2000,
+		[]edit{{"internal/lock/node/hedge.go", "h.cancel()\n\tcollect", "time.AfterFunc(h.replyWait(), h.cancel)\n\tcollect"}}, 2000,
 	},
 }

@@ -8,7 +8,7 @@ var recurringMutants = []mutant{
 	},
 	{
 		"quorum not awaited", "with several nodes, Unlock returns when its context ends",
-		[]edit{{"internal/lock/round/round.go", "r.decide(context.WithoutCancel(ctx)", "r.decide(ctx"}}, 10000,
+		[]edit{{"internal/lock/round/round.go", "ctx = context.WithoutCancel(ctx)", ""}}, 10000,
 	},
 	{
 		"undone try undone again", "a failed try with one value repeats the release of an earlier try",

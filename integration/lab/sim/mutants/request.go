@@ -4,7 +4,7 @@ package main
 var requestMutants = []mutant{
 	{
 		"try without guard", "a try outside the wait queue lacks the restart guard",
-		[]edit{{"internal/lock/lease/acquire.go", "tryRequest(t)", "tryRequest(t)\n\tq.Guard = 0"}}, 10000,
+		[]edit{{"internal/lock/lease/request.go", "AsReader:   k.Shared,\n\t\t\tGuard:      k.Guard,", "AsReader: k.Shared,"}}, 10000,
 	},
 	{
 		"claim without fence", "a waiting client claims the lock without a fencing token",
@@ -16,7 +16,7 @@ var requestMutants = []mutant{
 	},
 	{
 		"Unlock never recurs", "a holder's release of a generated value outlasts its call",
-		[]edit{{"internal/lock/lease/release.go", "r.Wait, r.Lingerer", "r.request.Recurrence = request.Unique\n\tr.Wait, r.Lingerer"}}, 10000,
+		[]edit{{"internal/lock/lease/lease.go", "r.Wait, r.Lingerer", "r.request.Recurrence = request.Unique\n\tr.Wait, r.Lingerer"}}, 10000,
 	},
 	{
 		"leave never recurs", "a failed attempt's release of a generated value is repeated",

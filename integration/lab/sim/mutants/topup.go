@@ -4,7 +4,7 @@ package main
 var topUpMutants = []mutant{
 	{
 		"no top-up", "a lock keeps its bare majority until an extension",
-		[]edit{{"internal/lock/lease/acquire.go", "l.startTopUp(o.vote, start)", ""}}, 5000,
+		[]edit{{"internal/lock/lease/lease.go", "l.startTopUp(o.vote, start)", ""}}, 5000,
 	},
 	{
 		"top-up without reading", "a missing key is set although no quorum has confirmed the lock",
