@@ -291,7 +291,14 @@ func (m *Mutex) unusable() error {
 	case m.terms.Fenced && !pool.CanFence(m.engine.Key):
 		return badConfig("WithFence does not support this name: it is empty, or has a closing brace but no hash tag such as {user}")
 	}
-	return cmp.Or(m.checkPermits(), m.checkShared())
+	var ofPermits, ofReaders error
+	if m.terms.Permits != 1 {
+		ofPermits = m.checkPermits()
+	}
+	if m.terms.Shared {
+		ofReaders = m.checkShared()
+	}
+	return cmp.Or(ofPermits, ofReaders)
 }
 
 // begin returns the context for a call of the API. The argument may be nil. The caller must call End before it returns.

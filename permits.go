@@ -47,11 +47,9 @@ func (m *Mutex) Permit() int {
 	return 0
 }
 
-// checkPermits returns an error if the number of permits is invalid, or conflicts with another option.
+// checkPermits returns an error if a number of permits other than 1 is invalid, or conflicts with another option.
 func (m *Mutex) checkPermits() error {
 	switch {
-	case m.terms.Permits == 1:
-		return nil
 	case m.terms.Permits < 1 || m.terms.Permits > pool.MaxPermits:
 		return badConfig("the number of permits is %d: it must be from 1 to %d", m.terms.Permits, pool.MaxPermits)
 	case m.terms.CountsTries() && m.terms.IsDropIn():

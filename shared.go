@@ -37,9 +37,6 @@ var (
 
 // checkShared returns an error if WithShared conflicts with another option, or with the name.
 func (m *Mutex) checkShared() error {
-	if !m.terms.Shared {
-		return nil
-	}
 	var option message.Constant
 	switch l := m.current(); {
 	case !pool.HasHelperKeys(m.engine.Key):
