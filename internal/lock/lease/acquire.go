@@ -17,7 +17,7 @@ type Try struct {
 	Decides bool          // see [request.Spec.Decides]
 	Resumes bool          // see [request.Spec.Resumes]
 	Spent   time.Duration // how much of its quorum timeout the call has used up
-	Left    time.Duration // how long the call keeps trying
+	Left    time.Duration // how long the call keeps trying; ignored with Decides
 }
 
 // An Entry describes a client in the wait queues. For the first three fields, see [pool.Request].

@@ -43,9 +43,9 @@ func (l *Lease) Extend(ctx context.Context, start time.Time, limits request.Limi
 	if t.Verdict != quorum.Won {
 		if t.Gone() {
 			l.stopTopUp()
-		}
-		if t.Gone() && k.Permits > 1 { // the client may then acquire another permit
-			l.Drop()
+			if k.Permits > 1 { // the client may then acquire another permit
+				l.Drop()
+			}
 		}
 		return Extension{Start: start, Failure: unconfirmed(ctx, &t).of(pool.Extend), Gone: t.Gone()}
 	}

@@ -97,10 +97,7 @@ func (l *Line) TryOrWait(ctx context.Context, lock *lease.Lock, budget Budget) A
 	if failure != nil {
 		return AcquireResult{Failure: failure}
 	}
-	try := lease.Try{Explain: lock.Shared, Decides: last} // a reader runs a script in any case
-	if !last {
-		try.Left = budget.MaxWait
-	}
+	try := lease.Try{Explain: lock.Shared, Decides: last, Left: budget.MaxWait} // a reader runs a script in any case
 	o := first.TryOnce(ctx, first.TryRequest(try))
 	if o.Won {
 		return AcquireResult{HeldLock: HeldLock{Lease: first}}

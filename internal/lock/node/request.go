@@ -61,6 +61,14 @@ func (n *Node) SendVia(ctx context.Context, via pool.Pool, q request.Spec, calle
 // interval returns how long a prompt answer may take. The first probe is due after that time.
 func (r *nodeRequest) interval() time.Duration { return min(r.Limits.Timeout, maxInterval) }
 
+// limit returns how long r may take in all. A request that the quorum no longer needs has only the node timeout.
+func (r *nodeRequest) limit() time.Duration {
+	if r.Hard || r.Caller.Needs() {
+		return r.QuorumTimeout
+	}
+	return r.Limits.Timeout
+}
+
 // promptWait returns the context in which a driver starts r, and how long the driver waits for a prompt answer.
 func (r *nodeRequest) promptWait(ctx context.Context) (context.Context, time.Duration) {
 	switch {
@@ -110,13 +118,13 @@ func (n *Node) watch(ctx context.Context, req *nodeRequest) context.Context {
 // the result of [Node.begin].
 func (n *Node) waitToSend(ctx context.Context, req *nodeRequest, start time.Time) (now time.Time, underWay int, err error) {
 	for now = start; ; now = time.Now() {
-		limit := req.QuorumTimeout
-		if now != start && !req.Hard && !req.Caller.Needs() {
-			limit = req.Limits.Timeout
-		}
-		left := limit - now.Sub(start)
-		if now != start && left <= 0 {
-			return now, 0, pool.NotSent(pool.NoAnswer(limit))
+		left := req.QuorumTimeout
+		if now != start { // the request has waited
+			limit := req.limit()
+			left = limit - now.Sub(start)
+			if left <= 0 {
+				return now, 0, pool.NotSent(pool.NoAnswer(limit))
+			}
 		}
 		underWay, ready := n.begin(now, req)
 		if ready == nil {

@@ -127,13 +127,14 @@ func (r *Round) recordAnswer(i int, q *request.Spec, a pool.Answer, err error) e
 	if err != nil {
 		return err
 	}
-	switch l := &r.claim.Lanes[i]; {
-	case q.Op == pool.Release:
+	l := &r.claim.Lanes[i]
+	if q.Op == pool.Release {
 		l.recordReleased(r.claim.Value)
-	case q.Op == pool.Acquire && a.State == pool.Yes:
-		l.recordReleased("")
 	}
 	if a.State == pool.Yes {
+		if q.Op == pool.Acquire {
+			l.recordReleased("")
+		}
 		r.confirm(i)
 	}
 	return noVote(&q.Request, a)

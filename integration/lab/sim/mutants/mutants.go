@@ -61,7 +61,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"commands out of order", "a command does not wait for earlier commands to the same node",
-		[]edit{{"internal/lock/round/round.go", "if l.add(t) {", "if l.busy {\n\t\tgo t.vote(i)\n\t} else if l.add(t) {"}}, 1000,
+		[]edit{{"internal/lock/round/lane.go", "l.queue = append(l.queue, t)\n", "for i := range t.claim.Lanes {\n\t\t\tif l != &t.claim.Lanes[i] {\n\t\t\t\tcontinue\n\t\t\t}\n\t\t\tif t.repair != nil {\n\t\t\t\tgo t.repair()\n\t\t\t} else {\n\t\t\t\tgo t.vote(i)\n\t\t\t}\n\t\t}\n"}}, 1000,
 	},
 	{
 		"no release after cancel", "a failed acquire is not released if the caller's context has ended",
@@ -171,14 +171,14 @@ var lockMutants = []mutant{
 	{
 		"lost quorum ignored", "the function's context is not cancelled if no quorum of nodes has the lock any more",
 		[]edit{
-			{"internal/lock/lease/extend.go", "t.Gone() &&", "false &&"},
+			{"internal/lock/lease/extend.go", "k.Permits > 1", "false"},
 			{"internal/lock/lease/extend.go", "Gone: t.Gone()", "Gone: false"},
 		}, 20000,
 	},
 	{
 		"cancelled by any error", "the function's context is cancelled if an extension fails for any reason",
 		[]edit{
-			{"internal/lock/lease/extend.go", "t.Gone() &&", "true &&"},
+			{"internal/lock/lease/extend.go", "\t\tif t.Gone() {\n\t\t\tl.stopTopUp()", "\t\tif k.Permits > 1 {\n\t\t\tl.Drop()\n\t\t}\n\t\tif t.Gone() {\n\t\t\tl.stopTopUp()"},
 			{"internal/lock/lease/extend.go", "Gone: t.Gone()", "Gone: true"},
 		}, 10000,
 	},
