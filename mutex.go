@@ -209,7 +209,7 @@ func (m *Mutex) stopWorkAndRelease(ctx context.Context, l *acquisition, ending l
 		return m.failed(err)
 	}
 	wasLive := ctx.Err() == nil
-	ending.Repeated = l.Lease.End()
+	ending.Repeated = l.Lease.End() // Exclusion: from now on, no extension makes the lock valid again
 	switch latest := m.current(); {
 	case latest == l:
 		m.engine.Follow(l.Lease)
@@ -217,7 +217,8 @@ func (m *Mutex) stopWorkAndRelease(ctx context.Context, l *acquisition, ending l
 		return m.failed(ErrNotHeld)
 	}
 	if r := l.renewedBy(); r != nil {
-		r.Finish() // this cancels ctx if ctx comes from Do, Lead or Hold for this lock
+		// Exclusion: the work ends before the release. This also cancels ctx if ctx comes from Do, Lead or Hold for this lock.
+		r.Finish()
 		if wasLive && ctx.Err() != nil {
 			ctx = context.WithoutCancel(ctx)
 		}

@@ -154,6 +154,8 @@ func slotMoves(err error) bool {
 
 // mayFindOwnKey reports whether an earlier attempt of this Acquire might have set the key. If other clients use the same
 // value, a false suspicion would release their key, so it counts only once the client's read timeout has passed.
+//
+// Exclusion: only an earlier attempt of this request lets a key with the same value count as a grant.
 func (c *conversation) mayFindOwnKey() bool {
 	hides := c.redis.own != nil && c.redis.own.HidesResends()
 	return c.resent || (hides && (!c.Reused || time.Since(c.start) >= c.redis.own.ReadTimeout()))

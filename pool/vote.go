@@ -15,7 +15,7 @@ func (req *Request) around(s *Script, command []any) (*Script, []any) {
 	if req.Fenced {
 		tokens = 1
 	}
-	command = append(command, tokens, int64(req.Fence), req.Guard.Milliseconds())
+	command = append(command, tokens, int64(req.Fence), req.Guard.Milliseconds()) // Exclusion: the server checks the guard in the same script
 	if s == &waitScript {
 		return &voteWaitScript, command
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // MaxNodes is the largest number of nodes in a [Set].
-const MaxNodes = 64
+const MaxNodes = 64 // Exclusion: a Set has no bit for the vote of a further node
 
 // A Verdict is the result of a vote. The zero value is invalid.
 type Verdict uint8

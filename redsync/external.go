@@ -221,7 +221,9 @@ func (n *externalNode) askWithoutQueue(conn redis.Conn, req pool.Request, start 
 }
 
 // notSet returns the answer to an Acquire request whose SET NX found an existing key. The command might have been sent
-// twice, so notSet checks whether the first copy created the key.
+// twice, so notSet checks whether the first attempt created the key.
+//
+// Exclusion: only the key of that attempt counts as a grant, and not an older key with the same value.
 func notSet(conn redis.Conn, req pool.Request, start time.Time) (pool.Answer, error) {
 	conn = reader{Conn: conn, withoutPTTL: errUnreadable} // without Get, the key counts as taken, as in redsync
 	value, err := conn.Get(req.Name)

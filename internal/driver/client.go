@@ -60,7 +60,7 @@ func KeepsOneConnection(client any) bool {
 
 // assumedReadTimeout is the shortest default of go-redis.
 //
-// Exclusion: with a shorter time, a call could take the key of another client with the same generated value for its own.
+// Exclusion: with a shorter time, a call could release the key of another client with the same generated value.
 const assumedReadTimeout = 3 * time.Second
 
 // ReadTimeout returns the read timeout of the first client of go-redis, or else assumedReadTimeout. The clients come from

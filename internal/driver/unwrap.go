@@ -12,6 +12,8 @@ import (
 // and the wrapper counts as a client of its own, with one server and an unknown number of connections.
 
 // maxDepth limits how many fields, pointers and interfaces Unwrap follows in a row, because wrappers can form a cycle.
+//
+// Exclusion: behind a deeper wrapper, a Ring is not found, so a restart guard that cannot protect the lock is accepted.
 const maxDepth = 16
 
 // Unwrap returns the library's own clients that client consists of. The library is the package that declares the type

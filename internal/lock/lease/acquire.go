@@ -97,7 +97,7 @@ func (l *Lease) raiseFence(ctx context.Context, o *Outcome, until machine.Deadli
 		f := failedOn(ctx, &t, behind, NoQuorum)
 		f.Detail = NotRaised
 		return f.of(pool.Acquire)
-	case until.Passed(l.now()): // the clock is read after the last answer (S6)
+	case until.Passed(l.now()): // Exclusion: the validity can end while the nodes confirm the token (S6)
 		return grantedTooLate()
 	}
 	return nil

@@ -62,8 +62,10 @@ func (l *Lease) mayBook() bool {
 	return plain && k.Nodes.Direct && k.Expiry <= maxBookedExpiry
 }
 
-// A grant is accepted only within the first 1/grantShare of the validity. A later one would be safe too, but would leave the
-// holder too little time.
+// A grant is accepted only within the first 1/grantShare of the validity. A later one would leave the holder too little
+// time.
+//
+// Exclusion: any share of at least 1 is safe.
 const grantShare = 4
 
 // grantCounts returns for how long after its request a grant is accepted.
@@ -81,6 +83,8 @@ func (l *Lease) Booking() uint64 { return l.booking.number }
 
 // IsGrant reports whether a notification with the given number grants the booking of the latest [Lease.Join] in time. After
 // any other notification, the next request finds the key, if the client has one.
+//
+// Exclusion: this is the only check of the clock before Accept.
 func (l *Lease) IsGrant(number uint64) bool {
 	deadline := machine.NewDeadline(l.booking.sent.Add(l.grantCounts())) // long past without a booking
 	return number == l.booking.number && !deadline.Passed(l.now())       // read after the notification has arrived

@@ -60,6 +60,8 @@ func (l *Lease) Extend(ctx context.Context, start time.Time, limits request.Limi
 }
 
 // extensible returns the present end of the validity, or the reason why no extension may begin at the given time.
+//
+// Exclusion: after the expiry, a key with this value may no longer be that of this lease.
 func (l *Lease) extensible(start time.Time, by Arbiter) (machine.Deadline, *Failure) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -84,8 +86,8 @@ func (l *Lease) tooLate(now time.Time, by Arbiter) bool {
 // prolong records that a quorum has extended the lock, which is now valid between the two given times. It fails if the
 // answers have come too late. A released lock stays released.
 //
-// Exclusion: the new validity counts from before the request, and an expired or released lock never becomes valid again
-// (S11).
+// Exclusion: the new validity counts from before the request. An expired lock becomes valid again only with ByServers,
+// and only if a quorum has kept its key all the time (S11).
 func (l *Lease) prolong(start time.Time, until machine.Deadline, by Arbiter) *Failure {
 	l.mu.Lock()
 	defer l.mu.Unlock()

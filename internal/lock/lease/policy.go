@@ -94,6 +94,8 @@ func (s *Terms) NewValue() (string, *Failure) {
 func (s *Terms) ReusesValues() bool { return s.Redsync.OneValue }
 
 // valuesRecur reports whether a later try or a later lock might have the same value, such as the name of a worker.
+//
+// Exclusion: only a unique value can be released again in the background.
 func (s *Terms) valuesRecur() bool {
 	return s.ReusesValues() || s.GeneratesValues() && !s.Redsync.UniqueValues
 }

@@ -71,7 +71,7 @@ func (s *Terms) Timeout() time.Duration {
 	}
 	expiry := s.keyExpiry()
 	usual := max(request.RedsyncTimeout(expiry), minTimeout)
-	return max(min(usual, expiry/2, maxTimeout), 1) // a short lock keeps half of its expiry for the work
+	return max(min(usual, expiry/2, maxTimeout), 1) // a short lock must outlast the wait for a slow node
 }
 
 // ofExpiry returns a fraction of the expiry as a timeout.

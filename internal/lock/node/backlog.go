@@ -80,7 +80,7 @@ func (b *backlog) count(r *pendingRelease, sign int) {
 	}
 }
 
-// A dueHeap implements [heap.Interface] in the order of release.compare.
+// A dueHeap implements [heap.Interface] in the order of pendingRelease.compare.
 type dueHeap []*pendingRelease
 
 func (h dueHeap) Len() int           { return len(h) }

@@ -7,7 +7,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A Description describes the Redis client behind a pool.
+// A Description contains what a pool tells about its Redis client.
 type Description struct {
 	Pool pool.Pool
 

@@ -41,7 +41,7 @@ const (
 	spareShare = 4
 	minSpare   = 4
 
-	// If the pool has no known size, a call with many names has minWorkers, or one worker for namesPerWorker names. Its last
+	// If the pool has no known size, a call has one worker for every namesPerWorker names, but at least minWorkers. Its last
 	// lock is then acquired within about 20 round trips.
 	minWorkers     = 32
 	namesPerWorker = 20

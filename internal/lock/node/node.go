@@ -85,8 +85,8 @@ func (n *Node) trackSilence(ctx context.Context, req *nodeRequest) (pool.Answer,
 	return a, nil
 }
 
-// startOrHedge starts req in the driver, and returns a prompt answer. Any other request becomes a [hedgedRequest]. The request
-// begins at start, and underWay counts it among the requests under way.
+// startOrHedge starts req in the driver, and returns a prompt answer. Without one, req becomes a [hedgedRequest], unless
+// it has a hard limit. The request begins at start. The number of requests under way, underWay, includes req.
 func (n *Node) startOrHedge(ctx context.Context, req *nodeRequest, start time.Time, underWay int) (pool.Answer, error) {
 	if req.Awaited() {
 		ctx = n.prepareAwaited(ctx, req)

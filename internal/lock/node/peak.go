@@ -51,8 +51,8 @@ func (h *hedgedRequest) requeue(err error) error {
 	return nil
 }
 
-// A try waits in a peak for at most 1/peakShare of the expiry. The validity counts from the first attempt, and in a peak, the
-// first renewal needs much time.
+// A try rejoins the client's queue only until it has waited there for 1/peakShare of the expiry. The validity counts from the
+// first attempt, and in a peak, the first renewal needs much time.
 const peakShare = 3
 
 // worthRequeuing reports whether a grant would still be useful.

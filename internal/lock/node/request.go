@@ -26,7 +26,7 @@ const (
 	stepsPerInterval = 4
 
 	// Server.slowest loses 1/slowestFades of its value with each answer, so it forgets one slow answer after a few dozen fast
-	// ones. It only delays probes.
+	// ones. A greater value only delays probes and hedges.
 	slowestFades = 16
 )
 

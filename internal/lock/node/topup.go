@@ -70,7 +70,7 @@ const (
 type topUpQueue struct {
 	// mu guards the fields below.
 	mu      sync.Mutex
-	due     list.List     // of *TopUp; the last attempts come first
+	due     list.List     // of *TopUpJob; the last attempts come first
 	running int           // the attempts under way
 	works   bool          // the server has served the latest attempt, and the queue has not been idle since
 	pause   time.Duration // the length of the latest pause; 0 after a success

@@ -9,6 +9,8 @@ import (
 // leap is the threshold for detecting a jump of the wall clock. If the wall clock advances at least this much more than
 // the monotonic clock, the Renewer assumes that the clock was set forward or the machine was suspended. Smaller
 // differences are treated as drift.
+//
+// Exclusion: a holder does not notice a shorter suspension before its timer fires.
 const leap = time.Millisecond
 
 // A clock compares the wall clock of a machine with its monotonic clock.

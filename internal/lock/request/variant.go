@@ -77,7 +77,7 @@ const seniority = 365 * 24 * time.Hour
 // Restoration returns the acquire that sets the key again if the extension q has not found it. It contains the fencing token
 // of the lock, and asks for no new one.
 //
-// The restart guard applies, as it does to every acquire. Before it lost its data, the node may have voted for another
+// Exclusion: the restart guard applies, as to every acquire. Before it lost its data, the node may have voted for another
 // client. Without the guard, both clients could count this node toward their quorums.
 func (q Spec) Restoration() Spec {
 	q.Op = pool.Acquire

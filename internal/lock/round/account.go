@@ -92,6 +92,8 @@ func (c *Claim) postpone(ctx context.Context, n *node.Node, i int, q request.Spe
 
 // payLater makes n send the release q in the background until the debt is paid. The debt of a recurring value stays in the
 // ledger instead, where the next failed try of the call finds it.
+//
+// Exclusion: a pending release of a recurring value would delete the key of a later lock.
 func payLater(ctx context.Context, n *node.Node, q *request.Spec, d ledger.Debt) {
 	if !d.Paid() && q.Recurrence == request.Unique {
 		n.AddPending(ctx, q, d)

@@ -116,7 +116,7 @@ func (r *Round) settleUnsent(i int) (a pool.Answer, settled bool, err error) {
 	if err != nil {
 		return pool.Answer{}, true, err
 	}
-	if r.q.RestoreGuard > 0 && l.hasReleased(r.claim.Value) {
+	if r.q.RestoreGuard > 0 && l.hasReleased(r.claim.Value) { // Exclusion: the key may be that of an outdated replica
 		return r.passGuardAgain(i)
 	}
 	return pool.Answer{}, false, nil

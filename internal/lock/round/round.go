@@ -136,7 +136,8 @@ func (ns *Nodes) voteDirectly(ctx context.Context, c *Claim, q *request.Spec) Ta
 	return ns.tallyOfOne(ctx, c, q, a, err)
 }
 
-// broadcast passes the request to the lanes of the given nodes. The result counts only the nodes that are not asked.
+// broadcast passes the request to the lanes of the given nodes. It does not wait, so the Tally contains only an
+// error for each node that it has skipped.
 func (r *Round) broadcast(ctx context.Context, some quorum.Set) Tally {
 	ns := r.nodes
 	slow, unresponsive := ns.slow(r.start, r.q.Limits.Timeout)

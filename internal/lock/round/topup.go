@@ -110,7 +110,7 @@ func (u *TopUp) attempt(i int, role node.Role) (node.Progress, time.Duration) {
 		}
 	}
 
-	// A lock that was broken, lost or released elsewhere must receive no new key.
+	// Exclusion: a lock that was broken, lost or released elsewhere must receive no new key.
 	keyed := u.keyedNodes()
 	check := u.read(u.withoutSlow(keyed), role)
 	if check.noQuorumWithout(check.Other | check.Absent | ^keyed) {

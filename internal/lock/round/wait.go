@@ -12,7 +12,8 @@ import (
 // faster.
 const minRemainingWait = 20 * time.Millisecond
 
-// A node that needs more than peerFactor times as long as the quorum is slow, and no call waits for it.
+// Once a round is decided, a call waits for the remaining nodes for peerFactor times as long as the decision has taken.
+// Nodes that are about as fast as the quorum answer by then.
 const peerFactor = 2
 
 // WaitForRemaining waits for the nodes that had not answered when the round was decided. It stops waiting at the given

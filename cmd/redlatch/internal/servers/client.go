@@ -36,7 +36,7 @@ func limitTimeouts(o *redis.UniversalOptions, url *redis.Options) {
 const sentinelMargin = 500 * time.Millisecond
 
 // newClient returns a client that has the timeouts of o. Without such timeouts, the client waits for an answer until
-// the deadline of the command's context. The given patience, but at least node.MaxPatience, limits the work that has no
+// the deadline of the command's context. The given patience, but at least node.UsualQuorumTimeout, limits the work that has no
 // deadline: connecting, asking Sentinels, and loading the slots of a Cluster. For the function plain, see transport.dialer.
 func newClient(o redis.UniversalOptions, t transport, plainRemedy string, patience time.Duration, plain func(addr string)) redis.UniversalClient {
 	o.ContextTimeoutEnabled, o.DialerRetries, o.MaxRetries = true, 1, -1 // redlatch retries
