@@ -185,6 +185,9 @@ func (l *servers) overlaps(other *servers) bool {
 	})
 }
 
+// registrationTrips is the timeout of a registration in round trips: it needs up to four, and one is a reserve.
+const registrationTrips = 5
+
 // registerConfiguration stores the Locker's configuration on the nodes, in the background, unless that was done
 // recently. If other clients have stored conflicting configurations, it notifies the hooks of m. The last argument is the
 // start of the request that the nodes have just answered.
@@ -193,8 +196,9 @@ func (m *Mutex) registerConfiguration(caller context.Context, start time.Time) {
 	if l.isClosed() || !l.registry.Due(start, len(m.hooks) > 0) {
 		return
 	}
-	// A registration needs up to four round trips. Close waits for it, so a hung minority must not get the full quorum timeout.
-	timeout := m.terms.Limits(min(5*m.terms.Machine.Now().Sub(start), node.UsualQuorumTimeout)).QuorumTimeout
+	// Close waits for the registration, so a hung minority must not get the full quorum timeout.
+	useful := min(registrationTrips*m.terms.Machine.Now().Sub(start), node.UsualQuorumTimeout)
+	timeout := m.terms.Limits(useful).QuorumTimeout
 	l.background.Go(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(caller), timeout)
 		defer cancel()

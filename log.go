@@ -54,12 +54,15 @@ func (l eventLog) enabled(ctx context.Context, e Event) bool {
 	return l.target().Enabled(ctx, e.level())
 }
 
+// usualAttrs is how many attributes of an event fit on the stack. Further attributes cost only an allocation.
+const usualAttrs = 9
+
 // write logs e, unless its level is disabled. The number unlogged counts the skipped events of the same kind.
 func (l eventLog) write(ctx context.Context, e Event, unlogged int) {
 	if !l.enabled(ctx, e) {
 		return
 	}
-	var room [9]slog.Attr
+	var room [usualAttrs]slog.Attr
 	attrs := e.attrs(room[:0])
 	if unlogged > 0 {
 		attrs = append(attrs, slog.Int("unlogged", unlogged))

@@ -10,6 +10,7 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/line"
 	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/lock/renewer"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -294,5 +295,5 @@ func (s *lockOptions) check() error {
 // longestGrace returns the longest grace period that leaves enough time to renew the lock. A renewal begins when a
 // third of the expiry has passed, and there must be time for two attempts of one node timeout each.
 func (s *lockOptions) longestGrace() time.Duration {
-	return s.terms.Validity() - s.terms.Expiry/3 - 2*s.terms.Timeout()
+	return s.terms.Validity() - s.terms.Expiry/renewer.RenewalsPerExpiry - 2*s.terms.Timeout()
 }

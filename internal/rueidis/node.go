@@ -96,9 +96,12 @@ func newCommander(client Client) *commander {
 // HidesResends implements [driver.Batcher].
 func (c *commander) HidesResends() bool { return c.uncounted.Load() }
 
-// Idle implements [pool.Commander]. Clients do not report their number of connections, so Idle returns the default
-// maximum. The option PipelineMultiplex can increase that number, but the client detects most closed connections by itself.
-func (c *commander) Idle() int { return 4 }
+// usualConnections is the most connections that a client shares between its commands by default. The option
+// PipelineMultiplex can increase that number, but the client detects most closed connections by itself.
+const usualConnections = 4
+
+// Idle implements [pool.Commander]. Clients do not report their number of connections, so Idle assumes the default.
+func (c *commander) Idle() int { return usualConnections }
 
 // Words splits a command into the words before the key, the key, and the words after the key. In a Redis Cluster, the
 // clients need the key to find the server. If the command has no key, the first result contains all words. If the

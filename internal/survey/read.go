@@ -38,6 +38,10 @@ func (r Reader) ask(ctx context.Context, n *node.Node, name string) (pool.Answer
 	return n.SendVia(context.WithoutCancel(ctx), reading{p}, q, caller{ctx})
 }
 
+// firstPageSteps is the number of requests up to the first page of a scan: a read that finds a working connection, a look at
+// the client's key prefix, the search for the masters, and the scan itself.
+const firstPageSteps = 4
+
 // Scan returns the entries of all locks whose names begin with prefix, by name.
 func (r Reader) Scan(ctx context.Context, n *node.Node, prefix string) (map[string]pool.Entry, error) {
 	ctx, cancel := context.WithCancel(ctx)
@@ -56,7 +60,7 @@ func (r Reader) Scan(ctx context.Context, n *node.Node, prefix string) (map[stri
 		}
 		done <- err
 	}()
-	limit := 4 * r.Limits.QuorumTimeout // for a pool that ignores timeouts; the first page takes four steps
+	limit := firstPageSteps * r.Limits.QuorumTimeout // for a pool that ignores timeouts
 	for entries := make(map[string]pool.Entry); ; {
 		select {
 		case page := <-pages:

@@ -14,6 +14,10 @@ type notice struct {
 	booking uint64 // the number of a [pool.Handoff], or 0
 }
 
+// noticesPerNode is the room of an inbox for each node. During one request, a node usually sends at most an invitation, a
+// handoff and a roll call. A dropped notice costs only time.
+const noticesPerNode = 4
+
 // An inbox receives the notifications for one goroutine.
 type inbox struct {
 	listensAs string   // the value that is registered for notifications, or ""
@@ -31,7 +35,7 @@ func (w *waiter) listen(ctx context.Context, value string) {
 		return
 	}
 	if w.incoming == nil {
-		w.incoming, w.again = make(chan notice, 4*len(w.line.nodes.All)), make(chan struct{}, 1)
+		w.incoming, w.again = make(chan notice, noticesPerNode*len(w.line.nodes.All)), make(chan struct{}, 1)
 	}
 	w.listensAs = value
 	w.line.subscriptions.add(w.line.nodes.Scopes.Watch(ctx), w, value)

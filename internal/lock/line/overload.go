@@ -21,6 +21,11 @@ const (
 
 	// maxShare is how many unpressed calls of other processes the pressed calls of one process count as.
 	maxShare = 4
+
+	// A release counts as caused by the deadline if it follows that deadline within the time limit divided by
+	// overrunDivisor. Work that stops at the deadline is that prompt, whereas other work ends at any time. The value
+	// affects only the order of waiting calls.
+	overrunDivisor = 50
 )
 
 // An overload is a period in which the calls for one lock miss their deadlines. The zero value presses no call.
@@ -120,7 +125,7 @@ func (l *Line) finished(name string, s Span, held time.Duration) {
 	mostlyWaited := held < now.Sub(s.since)/2
 	switch {
 	case s.missed(now):
-		if now.Sub(s.deadline) <= s.limit()/50 && mostlyWaited {
+		if now.Sub(s.deadline) <= s.limit()/overrunDivisor && mostlyWaited {
 			l.queue.overloads.recordMiss(name, s)
 		}
 	case !s.ended():

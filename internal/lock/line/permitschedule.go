@@ -24,6 +24,14 @@ const (
 	// On average, a client of redsync also sends one request in passEach.
 	passEach     = 150 * time.Millisecond
 	maxPassDelay = 5 * time.Second
+
+	// Within these limits, the pause is at least the wait so far divided by passShare, so that a long wait costs few passes.
+	// The pause is also at least passRest times the latest pass, so that the client leaves the nodes idle most of the time.
+	passShare = 4
+	passRest  = 4
+
+	// maxTurns keeps the square in [permitView.nextLook] from overflowing. The pause has reached slowPoll long before.
+	maxTurns = 100
 )
 
 // A permitState tells what a goroutine that waits for a permit needs to do next.
@@ -87,7 +95,7 @@ func (v permitView) next() plan {
 	case joining:
 		at = atOnce
 	case declining:
-		at = v.idle.Add(min(minPoll<<min(v.failures, 8)-minPoll, tryEvery))
+		at = v.idle.Add(min(minPoll<<min(v.failures, maxDoublings)-minPoll, tryEvery))
 	case passing:
 		at = v.nextPass()
 	case inQueue:
@@ -104,7 +112,7 @@ func (v permitView) nextPass() time.Time {
 	if v.first.After(v.idle) {
 		return atOnce
 	}
-	delay := max(v.waited()/4, 4*v.idle.Sub(v.at), 2*minPoll)
+	delay := max(v.waited()/passShare, passRest*v.idle.Sub(v.at), 2*minPoll)
 	return v.idle.Add(min(delay, time.Duration(v.permits)*passEach, maxPassDelay))
 }
 
@@ -118,7 +126,7 @@ func (v permitView) nextLook() time.Time {
 	if v.place <= 1 {
 		return v.at.Add(min(delay, maxPoll))
 	}
-	turns := time.Duration(min(1+(v.place-1)/v.permits, 100))
+	turns := time.Duration(min(1+(v.place-1)/v.permits, maxTurns))
 	return v.at.Add(min(min(delay, slowPoll)*turns*turns, max(slowPoll-v.elapsed, maxPoll)))
 }
 

@@ -22,6 +22,10 @@ import (
 // the lock idle. Outside the queue, that call would starve while other processes hand the lock to each other.
 const silentTTL = time.Minute
 
+// A key may have expired from tryEvery before its estimated end. That margin is at most the expiry divided by marginDivisor,
+// or no release of a short lock would count as silent.
+const marginDivisor = 4
+
 // recordRelease records whether the previous holder has released the lock silently. It is called when a request has
 // acquired the lock, while k.view still describes the request before that one. The notices have arrived between the two.
 // Only calls of the drop-in look for silent releases, because redsync copes with them.
@@ -47,7 +51,7 @@ func (k *queued) foundReservation() bool {
 func (k *queued) expectsHandoff(now time.Time) bool {
 	v := &k.view
 	// The estimate v.free is late by the time that the answers took. If v.free is unknown, mayExpire is long past.
-	mayExpire := v.free.Add(-min(tryEvery, k.lock.Expiry/4))
+	mayExpire := v.free.Add(-min(tryEvery, k.lock.Expiry/marginDivisor))
 	// From v.soon, a split vote or a lost subscription can explain a free lock. In a gap, holders leave the lock free,
 	// and slow answers can be older than that gap.
 	mayBeFree := earliest(mayExpire, v.soon, nextGap(v.asked))

@@ -16,6 +16,20 @@ const (
 // A guess is wrong if the caller has stayed for so many times the guessed limit.
 const wrongGuess = 4
 
+// These constants affect only the order of waiting calls, so exclusion does not depend on them.
+const (
+	// A call is fresh during its time limit divided by freshDivisor. That is well before [Span.halfway], so a fresh call
+	// that receives a seat has time to use it.
+	freshDivisor = 4
+
+	// A caller has seen the work if it has stayed for the hold divided by workDivisor. [Span.watch] doubles its intervals,
+	// and thus sees as little as half of a stay. So each caller that stays for more than half of the hold counts.
+	workDivisor = 4
+
+	// firstLook is the first interval of [Span.watch]. A context that has limited only the wait is cancelled by then.
+	firstLook = time.Millisecond
+)
+
 // A Span is the time from the start of a call until its caller leaves.
 type Span struct {
 	since    time.Time
@@ -50,7 +64,7 @@ func (l *Line) spanOf(ctx context.Context, name string, elapsed time.Duration) S
 func (s Span) limit() time.Duration { return s.deadline.Sub(s.since) }
 
 // fresh reports whether the call has used less than a quarter of its time.
-func (s Span) fresh(now time.Time) bool { return now.Sub(s.since) < s.limit()/4 }
+func (s Span) fresh(now time.Time) bool { return now.Sub(s.since) < s.limit()/freshDivisor }
 
 // halfway returns when the call has used half of its time.
 func (s Span) halfway() time.Time { return s.since.Add(s.limit() / 2) }
@@ -87,7 +101,7 @@ func (s *Span) watch() {
 		return
 	}
 	s.stayed = new(atomic.Int64)
-	s.lookAfter(time.Millisecond, waited)
+	s.lookAfter(firstLook, waited)
 }
 
 func (s Span) lookAfter(delay, limit time.Duration) {
@@ -100,5 +114,5 @@ func (s Span) lookAfter(delay, limit time.Duration) {
 
 // sawWork reports whether the caller has stayed for a good part of the time for which the lock was held.
 func (s Span) sawWork(held time.Duration) bool {
-	return s.stayed != nil && time.Duration(s.stayed.Load()) > held/4
+	return s.stayed != nil && time.Duration(s.stayed.Load()) > held/workDivisor
 }

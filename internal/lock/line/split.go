@@ -19,6 +19,10 @@ import (
 // fails, and a waiting client releases the keys that it has set, even if it has more votes than any other client.
 const maxSplits = 8
 
+// maxDoublings limits how often a delay doubles after failures in a row, so that the shift cannot overflow. From minPoll,
+// the delay then reaches about tryEvery.
+const maxDoublings = 8
+
 // tryNow acquires the lock, or fails if another client holds it. If several clients try at the same time, they can split
 // the vote, so that none of them has a quorum. Each client then releases the keys that it has set. The client with the
 // most votes tries again at once, and the other clients try again after random delays.
@@ -77,7 +81,8 @@ func (k *queued) resolve(ctx context.Context) {
 		return
 	}
 	standing := standingOf(&o.Tally, k.line.nodes, k.attempt.Value(), mine)
-	if standing == leads && k.meetsGap(base*3/2) { // the leader would keep its keys during the whole gap
+	longestLeaderDelay := base * 3 / 2                       // a leader asks again after half of base, plus a random time of up to base
+	if standing == leads && k.meetsGap(longestLeaderDelay) { // the leader would keep its keys during the whole gap
 		standing = behind
 	}
 	readerSplit := k.Readers > 0 && mine != 0 && standing != taken
@@ -111,7 +116,7 @@ func (k *queued) yield(ctx context.Context) {
 // split a vote do not all ask again at the same time. The delay grows with each split vote.
 func (k *queued) askSoon(base time.Duration) {
 	k.splits++
-	k.view.soon = time.Now().Add(base + k.lock.Machine.N(base<<min(k.splits, 8)))
+	k.view.soon = time.Now().Add(base + k.lock.Machine.N(base<<min(k.splits, maxDoublings)))
 }
 
 // mayHaveGranted reports whether any node may have granted the lock without its answer reaching the client.

@@ -17,6 +17,9 @@ const (
 	minPoll   = time.Millisecond
 	maxPoll   = 50 * time.Millisecond
 
+	// maxPlace keeps the square of a place from overflowing. The pause has reached tryEvery long before.
+	maxPlace = 1000
+
 	// pollSlack is how much later than planned an announced poll may be: see [pool.Request.PollsWithin].
 	pollSlack = 50 * time.Millisecond
 
@@ -119,7 +122,7 @@ func (v *view) next(expiry time.Duration, customDelays bool) time.Time {
 		earlier(v.at.Add(tryEvery))
 	case v.poll == 0:
 	case v.place != 0 && !v.notified && v.soon.IsZero(): // polls must not cut short the random delay after a split vote
-		place := time.Duration(min(max(v.place, 1), 1000))
+		place := time.Duration(min(max(v.place, 1), maxPlace))
 		earlier(v.at.Add(min(v.poll*place*place, tryEvery)))
 	}
 	if !v.free.IsZero() { // clients further ahead in the queue ask first

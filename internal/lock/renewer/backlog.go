@@ -11,6 +11,17 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
+// These constants decide when a renewal passes the Gate. A wrong decision can cost a lock, but never admits a second holder.
+const (
+	// A waiting renewal looks at the client's pool looksPerExpiry times in each expiry. A renewal begins with two thirds of
+	// the expiry left, so after the first look, about half of the expiry remains for the client's own queue.
+	looksPerExpiry = 8
+
+	// Locks are starved of connections if they have used the pool for less than the time between two looks, divided by
+	// starvedDivisor. The threshold is not 0, because renewals receive their connections in batches.
+	starvedDivisor = 4
+)
+
 // waitAtGate waits until the client has a connection for the renewal, or ctx ends. The lock is valid for the duration left.
 // After half of this time, the hooks receive an ExtendFailed event that names the remedy. The result is true if the renewal
 // has passed a full Gate.
@@ -27,7 +38,7 @@ func (r *Renewal) waitAtGate(ctx context.Context, admission *Admission, left tim
 	}
 	start, late := r.now(), time.NewTimer(left/2)
 	defer late.Stop()
-	period := r.settings().Expiry / 8
+	period := r.settings().Expiry / looksPerExpiry
 	usedBefore, knownBefore := r.group.poolUse()
 	periods := time.NewTicker(period)
 	defer periods.Stop()
@@ -41,7 +52,7 @@ func (r *Renewal) waitAtGate(ctx context.Context, admission *Admission, left tim
 			r.warn(ctx, start, &lease.Failure{Op: pool.Extend, Reason: lease.NoQuorum, Detail: lease.Backlog, Count: r.group.Gate.Len()})
 		case <-periods.C:
 			used, known := r.group.poolUse()
-			starved := used-usedBefore < period/4 // not 0, because renewals receive their connections in batches
+			starved := used-usedBefore < period/starvedDivisor
 			byProgram := (knownBefore && known) || r.group.Gate.PassedWithin(r.settings().Expiry)
 			if starved && byProgram {
 				r.group.Gate.Pass(admission)

@@ -86,7 +86,7 @@ func (g *Gate) PassedWithin(d time.Duration) bool {
 func (g *Gate) admit(now time.Time) {
 	// With more locks than the connections can renew, the first lock is always about to expire. Serving such locks
 	// first would make every answer too late, and all locks would be lost.
-	for len(g.waiting) > 0 && g.waiting[0].expires.Sub(now) < g.usual*3/2 {
+	for len(g.waiting) > 0 && g.waiting[0].expires.Sub(now) < timeToRenew(g.usual) {
 		heap.Push(&g.unlikely, heap.Pop(&g.waiting))
 	}
 	for _, admissions := range []*byExpiry{&g.waiting, &g.unlikely} {
@@ -95,6 +95,14 @@ func (g *Gate) admit(now time.Time) {
 		}
 	}
 }
+
+// timeToRenew returns how long a lock must still be valid for its renewal to be likely to succeed. It adds half to the usual
+// duration of a renewal, because the next one can be slower.
+func timeToRenew(usual time.Duration) time.Duration { return usual * 3 / 2 }
+
+// urgentBacklog returns the backlog from which a lock that is valid for the given time is in danger. The last quarter of that
+// time is a reserve for a wrong estimate. With a shorter backlog, further renewals would delay other commands without need.
+func urgentBacklog(left time.Duration) time.Duration { return left / 4 * 3 }
 
 // begin ends the wait of a. The caller holds mu.
 func (g *Gate) begin(a *Admission, now time.Time) {
@@ -110,8 +118,7 @@ func (g *Gate) hasRoom(left time.Duration) bool {
 		return true
 	}
 	backlog := g.usual * time.Duration(g.len()) / time.Duration(g.running) // the time for all renewals at the present pace
-	urgent := backlog > left/4*3                                           // earlier, renewals would delay other commands without need
-	return urgent && g.running < g.UrgentLimit()
+	return backlog > urgentBacklog(left) && g.running < g.UrgentLimit()
 }
 
 // Len returns the number of renewals that are waiting or under way.

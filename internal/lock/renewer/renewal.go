@@ -13,6 +13,11 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/tasks"
 )
 
+// RenewalsPerExpiry is how often a lock is renewed within its expiry. If one renewal has no answer, the next one still begins
+// a third of the expiry before the key expires. Exclusion does not depend on this value, because the work stops at the end of
+// the validity in any case.
+const RenewalsPerExpiry = 3
+
 // A Group contains the state that the renewals of one Locker share.
 type Group struct {
 	Gate       Gate
@@ -170,7 +175,7 @@ func (r *Renewal) due() time.Time {
 		return r.retry
 	}
 	since := r.lease.Since()
-	interval := r.settings().Expiry / 3
+	interval := r.settings().Expiry / RenewalsPerExpiry
 	if r.began.After(since) {
 		return r.began.Add(interval)
 	}

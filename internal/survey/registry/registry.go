@@ -33,6 +33,10 @@ const (
 
 	// maxNames is the maximum number of names that a Registry remembers for each node.
 	maxNames = 8
+
+	// nameLength is the number of characters in a node's name. Its 60 random bits keep the names of different servers apart,
+	// and the name is still short enough for a report.
+	nameLength = 12
 )
 
 // A Registry registers the configuration of one client on its nodes, and reads the configurations of other clients
@@ -151,7 +155,7 @@ func (r *Registry) registration(i int, text string) pool.Registration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.names[i]) == 0 {
-		return pool.Registration{Configuration: text, TTL: ttl, Name: strings.ToLower(rand.Text()[:12])}
+		return pool.Registration{Configuration: text, TTL: ttl, Name: strings.ToLower(rand.Text()[:nameLength])}
 	}
 	// Send the name that we remember, so that a node that has lost its data gets the same name back.
 	return pool.Registration{Configuration: text, TTL: ttl, Name: r.names[i][0], Known: true}
