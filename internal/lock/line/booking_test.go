@@ -22,6 +22,7 @@ type bookingLink struct {
 	copies  int                  // how many further copies of each message arrive
 	holds   bool                 // messages are added to held instead of arriving
 	held    []string
+	copyLag time.Duration // how much later than usual the copies arrive
 }
 
 func (l *bookingLink) Listen(ctx context.Context, inbox string, up func(), handed func(string)) error {
@@ -37,7 +38,7 @@ func (l *bookingLink) Listen(ctx context.Context, inbox string, up func(), hande
 		}
 		handed(message)
 		for range l.copies {
-			time.AfterFunc(handoffTrip/10, func() { handed(message) })
+			time.AfterFunc(handoffTrip/10+l.copyLag, func() { handed(message) })
 		}
 	})
 }
@@ -149,6 +150,28 @@ func TestHandoffBetweenProcessesTakesOneRoundTrip(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A master in another zone of a Redis Cluster delivers its copy of a notification after the client's next request.
+func TestLateCopiesOfNotificationsCostNoRequests(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		requestsWith := func(copies int) (requests int) {
+			processes := farProcesses(w, 3)
+			for _, p := range processes {
+				p.link.copies = copies
+				p.link.copyLag = 3 * handoffTrip / 2
+			}
+			takeTurns(w, processes, 3*handoffTrip)
+			for _, p := range processes {
+				requests += len(p.link.Requests())
+			}
+			return requests
+		}
+		usual := requestsWith(0)
+		if got, want := requestsWith(2), usual+usual/10; got > want {
+			w.Errorf("got %d requests, want at most %d", got, want)
+		}
+	})
 }
 
 // The next goroutine of a process asks as soon as the previous one holds the lock, so a short turn ends during that request.

@@ -206,3 +206,19 @@ func TestScanOfManyPermitsTakesSeveralRequests(t *testing.T) {
 		time.Sleep(time.Minute)
 	})
 }
+
+// The script runs two commands for each free permit that it looks at, and the server does nothing else meanwhile.
+func TestFreePermitAmongManyCostsTheServerLittle(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		w.Must(w.Locker.Do(w.Context(), locktest.Name, func(context.Context) error { return nil }, redlatch.WithPermits(pool.MaxPermits)))
+		looks := 0
+		for _, req := range w.Faulty[0].Requests() {
+			if req.Permits != nil {
+				looks += req.Permits.Count
+			}
+		}
+		if want := 16; looks > want {
+			w.Errorf("got %d looks at permits, want at most %d", looks, want)
+		}
+	})
+}

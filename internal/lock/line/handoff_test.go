@@ -230,6 +230,18 @@ func TestPermitLeavesTheOnlyConnectionToTheWork(t *testing.T) {
 	})
 }
 
+// The release of a short turn waits for the request that drops the offer, so the client need not open a second connection.
+func TestShortTurnOfAFreePermitNeedsOneConnection(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		link := narrow(w, 4, 1)
+		w.Must(w.Locker.Do(w.Context(), locktest.Name, func(context.Context) error {
+			time.Sleep(handoffTrip / 4)
+			return nil
+		}, redlatch.WithPermits(4)))
+		link.wantNoRefusals(w)
+	})
+}
+
 // A thriftyLink closes a second idle connection.
 type thriftyLink struct{ *narrowLink }
 

@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -63,6 +64,30 @@ func TestTopUpsSpareADeadNode(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Each top-up reads the nodes that have the key. With five nodes, it can do without one that has just begun to hang.
+func TestTopUpsSpareAHungNodeThatHasTheKeys(t *testing.T) {
+	locktest.Run(t, 5, func(w *locktest.World) {
+		for _, faulty := range w.Faulty {
+			faulty.Delay(time.Millisecond, time.Millisecond)
+		}
+		w.Faulty[4].Refuse(locktest.ErrDown)
+		for range 5 {
+			lockBatch(w, func() *redlatch.Locker { return w.Locker.With(redlatch.WithPrefix(rand.Text())) })
+		}
+		w.Sent(3)
+		w.Faulty[3].Hang()
+		w.Faulty[4].Refuse(nil)
+		time.Sleep(2 * time.Second)
+		if got, want := len(w.Nodes[4].Keys()), 5*batchSize; got != want {
+			w.Errorf("got %d keys on the node that has returned, want %d", got, want)
+		}
+		if got, want := len(w.Sent(3)), 2*batchSize; got > want {
+			w.Errorf("got %d requests to the hung node, want at most %d", got, want)
+		}
+		w.Faulty[3].Resume()
+	})
 }
 
 func TestTopUpsEndWithTheClient(t *testing.T) {
