@@ -102,6 +102,20 @@ func TestPollingClientsAcquireTheLock(t *testing.T) {
 	}
 }
 
+// The gaps alone would leave redsync a twentieth of the turns of the drop-in, so the drop-in polls as redsync does.
+func TestRedsyncHasItsShareBesideTheDropIn(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		now := time.Now()
+		f := &programStarter{w, now.Add(5 * time.Second), now.Add(65 * time.Second)}
+		old, others := f.start(4, withoutQueues, polling), f.start(4, withQueues, sharing)
+		time.Sleep(2 * time.Minute)
+		synctest.Wait()
+		if got, want := turns(old), turns(others)/5; got < want {
+			t.Errorf("got %d turns for each client of redsync, want at least %d", got, want)
+		}
+	})
+}
+
 // A call with the defaults of redlatch does not leave the lock free at intervals. But once it has seen a holder that uses
 // redsync, it polls, so that the lock is free between two turns.
 func TestDefaultCallsShareWithRedsync(t *testing.T) {
