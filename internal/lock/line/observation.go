@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -43,8 +42,6 @@ const (
 // observations contains an observation for each of the latest names, in two generations. When the young generation is
 // full, it replaces the old one. The zero value is ready for use.
 type observations struct {
-	used atomic.Bool // false spares the calls of a process without contention the mutex
-
 	mu         sync.Mutex
 	young, old map[string]*observation // guarded by mu, as are the observations
 	room       int                     // how many more bytes fit into young; guarded by mu
@@ -61,9 +58,6 @@ func (all *observations) open(name string) { all.record(name, func(*observation)
 
 // amend changes the observation of a lock, if it has one. It never allocates, so calls for a free lock can use it.
 func (all *observations) amend(name string, change func(*observation)) {
-	if !all.used.Load() {
-		return
-	}
 	key := observationKey(name)
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -93,7 +87,6 @@ func (all *observations) add(key string, o *observation) {
 	}
 	all.young[strings.Clone(key)] = o // the caller may reuse the bytes of the name
 	all.room -= size
-	all.used.Store(true)
 }
 
 func observationKey(name string) string { return name[:min(len(name), maxNameBytes)] }
