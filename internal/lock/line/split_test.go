@@ -285,6 +285,11 @@ func (f *distantNode) Listen(ctx context.Context, inbox string, up func(), hande
 // contendOnDistantNodes makes each client acquire and release the same lock several times. It returns how long this
 // took in total, and how many requests the clients sent.
 func contendOnDistantNodes(t *testing.T, nodes, clients, rounds int, least time.Duration, seed uint64) (took time.Duration, asked int) {
+	return contendAfter(t, func(*testing.T, []pool.Pool) {}, nodes, clients, rounds, least, seed)
+}
+
+// contendAfter is like contendOnDistantNodes, but first calls prepare with the pools of each client.
+func contendAfter(t *testing.T, prepare func(*testing.T, []pool.Pool), nodes, clients, rounds int, least time.Duration, seed uint64) (took time.Duration, asked int) {
 	synctest.Test(t, func(t *testing.T) {
 		var all []*memory.Node
 		for range nodes {
@@ -299,6 +304,7 @@ func contendOnDistantNodes(t *testing.T, nodes, clients, rounds int, least time.
 				links = append(links, l)
 				pools = append(pools, l)
 			}
+			prepare(t, pools)
 			lockers = append(lockers, redlatch.New(pools...))
 		}
 		start := time.Now()
@@ -346,5 +352,30 @@ func TestContentionOnManyNodes(t *testing.T) {
 		if many > alone*3/2 {
 			t.Errorf("%v: contention took %v with five nodes, and %v with one", least, many, alone)
 		}
+	}
+}
+
+// Each process already waits for another lock on the first node alone, as it can during a move to two nodes. Unless the second
+// node uses the same inbox, a release cannot name one next client to both nodes, and the votes split.
+func TestEarlierSubscriptionDoesNotSlowContention(t *testing.T) {
+	waitOnFirstNode := func(t *testing.T, pools []pool.Pool) {
+		pools[0].Ask(t.Context(), pool.Request{Op: pool.Acquire, Name: "other", Value: "holder", Expiry: time.Hour})
+		old := redlatch.New(pools[0])
+		t.Cleanup(func() {
+			time.Sleep(time.Second) // until the cancelled call has left the queue
+			old.Close(context.Background())
+		})
+		go old.NewMutex("other").Lock(t.Context())
+		time.Sleep(50 * time.Millisecond)
+	}
+	var usual, got time.Duration
+	for seed := range uint64(3) {
+		fresh, _ := contendOnDistantNodes(t, 2, 20, 3, time.Millisecond, seed)
+		subscribed, _ := contendAfter(t, waitOnFirstNode, 2, 20, 3, time.Millisecond, seed)
+		usual += fresh
+		got += subscribed
+	}
+	if want := usual * 13 / 10; got > want {
+		t.Errorf("got %v for all turns, want at most %v", got, want)
 	}
 }
