@@ -2,6 +2,7 @@ package redlatch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -354,3 +355,52 @@ const (
 	// Deprecated: Use [check.SeverityNote].
 	SeverityNote Severity = check.SeverityNote
 )
+
+// The documentation lists groups in the order of their files, and single declarations after all groups. The following
+// errors and kinds of events are declared one by one, so that they do not precede the current ones.
+
+// ErrFailed is matched by the error of every failed attempt to acquire a lock.
+//
+// Deprecated: Test for the reason, such as [ErrTaken] or [ErrNoQuorum].
+var ErrFailed = errors.New("redlatch: failed to acquire lock")
+
+// ErrExtendFailed is matched by every error of [Mutex.Extend] and of a renewal.
+//
+// Deprecated: Test for the reason, such as [ErrLost] or [ErrNoQuorum].
+var ErrExtendFailed = errors.New("redlatch: failed to extend lock")
+
+// ErrUnlockFailed is matched by the error of every failed release.
+//
+// Deprecated: Test for the reason, such as [ErrLost] or [ErrNotReleased].
+var ErrUnlockFailed = errors.New("redlatch: failed to unlock")
+
+// ErrLockAlreadyExpired is matched by an error of Extend, Unlock, Valid or Do if the lock has expired, or if a
+// server lacks the key. A missing key does not count if the keys of other clients leave no quorum.
+//
+// Deprecated: Use [ErrLost].
+var ErrLockAlreadyExpired = errors.New("redlatch: lock has already expired")
+
+// ErrNotLocked is [ErrNotHeld].
+//
+// Deprecated: Use [ErrNotHeld].
+var ErrNotLocked = ErrNotHeld
+
+// Refused is [AcquireFailed].
+//
+// Deprecated: Use [AcquireFailed].
+const Refused EventKind = AcquireFailed
+
+// NodeBack is [NodeRecovered].
+//
+// Deprecated: Use [NodeRecovered].
+const NodeBack EventKind = NodeRecovered
+
+// Foreign is [ConfigurationConflict].
+//
+// Deprecated: Use [ConfigurationConflict].
+const Foreign EventKind = ConfigurationConflict
+
+// HandedOver differs from the kind of every event. It occurred only with WithLocalHandover, which no longer exists.
+//
+// Deprecated: Use [Acquired], which reports every acquisition.
+const HandedOver EventKind = math.MaxUint8

@@ -1,3 +1,6 @@
+// This file tests the basic calls of Mutex. The other tests of the API are in internal/proof/behavior, and those on real
+// servers are in integration.
+
 package redlatch_test
 
 import (
