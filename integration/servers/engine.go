@@ -53,7 +53,7 @@ type Engine struct {
 	docker   *dockertest.Pool
 	run      string
 	lifetime time.Duration
-	ports    sync.Map // the ports that have been assigned to servers
+	ports    sync.Map // the ports that have been assigned to servers, each with its marker (see claim)
 
 	mu   sync.Mutex
 	free map[kind][]*Server // the servers that no test uses; guarded by mu

@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"runtime"
 	"strconv"
 	"testing"
 )
@@ -29,4 +30,21 @@ func TestBusPortsAreAssignedOnce(t *testing.T) {
 		assign(e.unusedPort, 0)
 		assign(e.reservePort, 0, clusterBus)
 	}
+}
+
+// Each package of tests has its own Engine, and the packages run at the same time.
+func TestEnginesShareNoPort(t *testing.T) {
+	var first, second Engine
+	port, err := first.unusedPort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	number, err := strconv.Atoi(port)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if second.claim(number) {
+		t.Errorf("port %d is assigned by two engines", number)
+	}
+	runtime.KeepAlive(&first) // the garbage collector would close the marker
 }

@@ -128,7 +128,11 @@ func (e *Engine) retire(s *Server) error {
 	if err := e.remove(context.Background(), s.id()); err != nil {
 		return err
 	}
-	time.AfterFunc(portQuarantine, func() { e.ports.Delete(s.port) })
+	time.AfterFunc(portQuarantine, func() {
+		if marker, ok := e.ports.LoadAndDelete(s.port); ok {
+			marker.(net.PacketConn).Close()
+		}
+	})
 	return nil
 }
 
@@ -145,12 +149,18 @@ func (e *Engine) unusedPort() (string, error) {
 
 // claim marks a port as assigned, and reports whether it was free. It never listens on an assigned port, because the
 // server of that port would exit if it started at the same moment.
+//
+// The marker is a UDP socket with the same number. The servers use only TCP, and the system lets only one process bind
+// the socket. So test programs that run at the same time never take the port of each other's stopped servers.
 func (e *Engine) claim(number int) bool {
 	port := strconv.Itoa(number)
-	if _, taken := e.ports.LoadOrStore(port, true); taken {
+	addr := net.JoinHostPort("127.0.0.1", port)
+	marker, err := net.ListenPacket("udp", addr)
+	if err != nil {
 		return false
 	}
-	l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", port))
+	e.ports.Store(port, marker)
+	l, err := net.Listen("tcp", addr)
 	return err == nil && l.Close() == nil
 }
 
