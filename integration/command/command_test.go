@@ -1,4 +1,4 @@
-package integration
+package command
 
 import (
 	"bytes"
@@ -17,6 +17,9 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
@@ -24,14 +27,14 @@ import (
 // buildCommand installs the redlatch command and its manual under a restrictive umask. It returns the directory that
 // contains the executable.
 var buildCommand = sync.OnceValues(func() (dir string, err error) {
-	prefix, err := filepath.Abs("../bin/installed")
+	prefix, err := filepath.Abs("../../bin/installed")
 	if err != nil {
 		return "", err
 	}
 	if err := os.RemoveAll(prefix); err != nil {
 		return "", err
 	}
-	install := exec.Command("sh", "-c", `umask 077 && make -C .. install DESTDIR= PREFIX="$0"`, prefix)
+	install := exec.Command("sh", "-c", `umask 077 && make -C ../.. install DESTDIR= PREFIX="$0"`, prefix)
 	if out, err := install.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w: %s", err, out)
 	}
@@ -73,12 +76,12 @@ func TestCommandIsInstalledForAll(t *testing.T) {
 // image registry, so the test builds only the last stage, from local files.
 func TestCommandImage(t *testing.T) {
 	t.Parallel()
-	needServers(t)
+	suite.NeedServers(t)
 	dir, err := buildCommand()
 	if err != nil {
 		t.Fatal(err)
 	}
-	dockerfile, err := os.ReadFile("../cmd/redlatch/Dockerfile")
+	dockerfile, err := os.ReadFile("../../cmd/redlatch/Dockerfile")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,8 +111,8 @@ func TestCommandImage(t *testing.T) {
 	}
 }
 
-// TestCommand runs the scripts in testdata/command. Each script has its own servers. The scripts can use the programs
-// in testdata/command/bin, and these commands:
+// TestCommand runs the scripts in testdata. Each script has its own servers. The scripts can use the programs
+// in testdata/bin, and these commands:
 //
 //	server ACTION NODE         pause, unpause, kill or start the server NODE, which is A, B or C
 //	redis NODE COMMAND...      send a command to the server
@@ -120,22 +123,22 @@ func TestCommandImage(t *testing.T) {
 // of fencing tokens.
 func TestCommand(t *testing.T) {
 	t.Parallel()
-	needServers(t)
-	scripts, err := filepath.Glob("testdata/command/*.txtar")
+	suite.NeedServers(t)
+	scripts, err := filepath.Glob("testdata/*.txtar")
 	if err != nil || len(scripts) == 0 {
 		t.Fatalf("found no scripts: %v", err)
 	}
 	for i, script := range scripts { // it is enough to run each script on one server version
 		t.Run(strings.TrimSuffix(filepath.Base(script), ".txtar"), func(t *testing.T) {
 			t.Parallel()
-			runScript(t, engine.Lease(t, oldestAndNewest[i%len(oldestAndNewest)]), script)
+			runScript(t, suite.Engine.Lease(t, suite.OldestAndNewest[i%len(suite.OldestAndNewest)]), script)
 		})
 	}
 }
 
 // Processes on two hosts hold the lock in turn. The server runs on a third host.
 func TestCommandOnTwoHosts(t *testing.T) {
-	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
 		dir, err := buildCommand()
 		if err != nil {
 			t.Fatal(err)
@@ -153,8 +156,8 @@ func TestCommandOnTwoHosts(t *testing.T) {
 				echo $begin $end ${REDLATCH_VALUE%%%%/*}' || exit
 		done`, turns, host, port)
 		printed := make([]string, 2)
-		all(t, nodes[1:], func(s *servers.Server) error { return s.Install(dir + "/redlatch") })
-		all(t, nodes[1:], func(s *servers.Server) error {
+		admin.All(t, nodes[1:], func(s *servers.Server) error { return s.Install(dir + "/redlatch") })
+		admin.All(t, nodes[1:], func(s *servers.Server) error {
 			output, status, err := s.Run(script)
 			if status != 0 {
 				t.Errorf("got exit status %d, want 0: %s", status, output)
@@ -192,7 +195,7 @@ func TestCommandOnTwoHosts(t *testing.T) {
 
 // If the server stalls for two seconds just when cron starts a job on several hosts, the job runs exactly once.
 func TestCommandAfterStall(t *testing.T) {
-	onImages(t, oldestAndNewest[:1], func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest[:1], func(t *testing.T, g *servers.Group) {
 		dir, err := buildCommand()
 		if err != nil {
 			t.Fatal(err)
@@ -225,7 +228,7 @@ func TestCommandAfterStall(t *testing.T) {
 	})
 }
 
-// Every exit status in the manual must be tested by a script in testdata/command.
+// Every exit status in the manual must be tested by a script in testdata.
 func TestCommandStatuses(t *testing.T) {
 	dir, err := buildCommand()
 	if err != nil {
@@ -236,7 +239,7 @@ func TestCommandStatuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	var scripts []byte
-	files, _ := filepath.Glob("testdata/command/*.txtar")
+	files, _ := filepath.Glob("testdata/*.txtar")
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -257,12 +260,12 @@ func TestCommandStatuses(t *testing.T) {
 
 // The first commands in docs/command.md print the output that the page shows.
 func TestCommandQuickStart(t *testing.T) {
-	onImages(t, oldestAndNewest[:1], func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest[:1], func(t *testing.T, g *servers.Group) {
 		dir, err := buildCommand()
 		if err != nil {
 			t.Fatal(err)
 		}
-		text, err := os.ReadFile("../docs/command.md")
+		text, err := os.ReadFile("../../docs/command.md")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -289,7 +292,7 @@ func runScript(t *testing.T, g *servers.Group, script string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tools, err := filepath.Abs("testdata/command/bin")
+	tools, err := filepath.Abs("testdata/bin")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -342,9 +345,9 @@ func runScript(t *testing.T, g *servers.Group, script string) {
 			"await-watchdog": func(ts *testscript.TestScript, _ bool, _ []string) { awaitWatchdog(t, ts.Getenv("WORK")) },
 		},
 	})
-	eventually(t, "no keys on the servers except the counters of fencing tokens", func() bool {
+	expect.Eventually(t, "no keys on the servers except the counters of fencing tokens", func() bool {
 		return !slices.ContainsFunc(nodes, func(s *servers.Server) bool {
-			names, err := keysOf(s)
+			names, err := admin.KeysOf(s)
 			return err != nil || slices.ContainsFunc(names, func(name string) bool { return !strings.HasSuffix(name, ":fence") })
 		})
 	})
@@ -354,8 +357,10 @@ func runScript(t *testing.T, g *servers.Group, script string) {
 // script has ended.
 type sequentialT struct{ *testing.T }
 
-func (t sequentialT) Parallel()     {}
+func (t sequentialT) Parallel() {}
+
 func (t sequentialT) Verbose() bool { return testing.Verbose() }
+
 func (t sequentialT) Run(name string, f func(testscript.T)) {
 	t.T.Run(name, func(t *testing.T) { f(sequentialT{t}) })
 }

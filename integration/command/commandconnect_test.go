@@ -1,4 +1,4 @@
-package integration
+package command
 
 import (
 	"crypto/ed25519"
@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
@@ -27,7 +28,7 @@ type tlsSite struct {
 
 func newTLSSite(t *testing.T) tlsSite {
 	t.Parallel()
-	needServers(t)
+	suite.NeedServers(t)
 	dir, err := buildCommand()
 	if err != nil {
 		t.Fatal(err)
@@ -59,7 +60,7 @@ func (s tlsSite) start(name string, settings servers.Local) *servers.Server {
 	earlier, _ := os.ReadFile(s.trusted) // the file is missing at first
 	s.must(os.WriteFile(s.trusted, slices.Concat(earlier, public), 0o600))
 	settings.TLS = slices.Concat(public, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}))
-	server, err := engine.StartLocalWith(oldestAndNewest[1], settings)
+	server, err := suite.Engine.StartLocalWith(suite.OldestAndNewest[1], settings)
 	s.must(err)
 	s.Cleanup(func() { server.Remove() })
 	return server
@@ -82,7 +83,7 @@ func (s tlsSite) want(cause, list string, flags ...string) {
 func tlsPort(s *servers.Server) string { return strings.TrimPrefix(s.TLSAddr(), "127.0.0.1:") }
 
 func TestCommandChecksEachCertificateBehindSentinel(t *testing.T) {
-	skipIfShort(t)
+	suite.SkipIfShort(t)
 	s := newTLSSite(t)
 	byIP, byName, other := s.start("127.0.0.1", servers.Local{}), s.start("localhost", servers.Local{}), s.start("other.test", servers.Local{})
 	monitors := servers.Local{Monitor: byIP, Config: "sentinel resolve-hostnames yes\nsentinel announce-hostnames yes\n" +
@@ -114,7 +115,7 @@ func TestCommandChecksEachCertificateInCluster(t *testing.T) {
 }
 
 func TestCommandNamesCauseOfWrongAddress(t *testing.T) {
-	skipIfShort(t)
+	suite.SkipIfShort(t)
 	s := newTLSSite(t)
 	master := s.start("127.0.0.1", servers.Local{})
 	sentinel := s.start("127.0.0.1", servers.Local{Monitor: master})

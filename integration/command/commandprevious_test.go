@@ -1,4 +1,4 @@
-package integration
+package command
 
 import (
 	"os"
@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -43,7 +44,7 @@ func TestPreviousWithFewPermissions(t *testing.T) {
 }
 
 func TestPreviousBehindSentinelAndInCluster(t *testing.T) {
-	skipIfShort(t)
+	suite.SkipIfShort(t)
 	s := newTLSSite(t)
 	next, master := s.start("127.0.0.1", servers.Local{}), s.start("127.0.0.1", servers.Local{})
 	sentinel := s.start("127.0.0.1", servers.Local{Monitor: master})

@@ -1,4 +1,4 @@
-package integration
+package command
 
 import (
 	"bytes"
@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/redlatch/redlatch/integration/internal/expect"
 )
 
 // wantNoProcesses checks that all processes of a script have ended, and kills the remaining processes.
@@ -23,7 +25,7 @@ func wantNoProcesses(t *testing.T, work string) {
 // kills, and has no parent that waits for it.
 func awaitWatchdog(t *testing.T, work string) {
 	t.Helper()
-	eventually(t, "the exit of the watchdog", func() bool {
+	expect.Eventually(t, "the exit of the watchdog", func() bool {
 		for _, line := range processesOf(work) {
 			if strings.HasPrefix(line, "watchdog ") {
 				return false

@@ -1,4 +1,4 @@
-package integration
+package command
 
 import (
 	"errors"
@@ -11,6 +11,8 @@ import (
 
 	goredis9 "github.com/redis/go-redis/v9"
 
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
@@ -23,7 +25,7 @@ type operator struct {
 
 func (o operator) command(args ...string) *exec.Cmd {
 	dir, err := buildCommand()
-	must(o.t, err)
+	suite.Must(o.t, err)
 	cmd := exec.Command(dir+"/redlatch", args...)
 	cmd.Env = append(os.Environ(), "REDLATCH_REDIS="+o.servers)
 	return cmd
@@ -32,7 +34,7 @@ func (o operator) command(args ...string) *exec.Cmd {
 // until repeats a command until its output contains the text, and returns the lines of that output.
 func (o operator) until(text string, args ...string) []string {
 	o.t.Helper()
-	for ctx := testContext(o.t); ; time.Sleep(50 * time.Millisecond) {
+	for ctx := suite.Context(o.t); ; time.Sleep(50 * time.Millisecond) {
 		out, err := o.command(args...).CombinedOutput()
 		if strings.Contains(string(out), text) {
 			return strings.Split(strings.TrimSpace(string(out)), "\n")
@@ -46,7 +48,7 @@ func (o operator) until(text string, args ...string) []string {
 // start starts a command, and returns a function that waits for its exit status.
 func (o operator) start(args ...string) func() int {
 	cmd := o.command(args...)
-	must(o.t, cmd.Start())
+	suite.Must(o.t, cmd.Start())
 	o.t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
 	return func() int { cmd.Wait(); return cmd.ProcessState.ExitCode() }
 }
@@ -55,7 +57,7 @@ func (o operator) start(args ...string) func() int {
 func (o operator) findAndBreak(set func(name, value string) error) {
 	const others = 1000
 	for i := range others {
-		must(o.t, set(fmt.Sprint("app:", i), "web-1/42/ABCDEFGHIJKLMNOPQRSTUVQ="))
+		suite.Must(o.t, set(fmt.Sprint("app:", i), "web-1/42/ABCDEFGHIJKLMNOPQRSTUVQ="))
 	}
 	hung := o.start("run", "app:report", "sleep", "600")
 	o.until("held by", "status", "app:report")
@@ -75,12 +77,12 @@ func (o operator) findAndBreak(set func(name, value string) error) {
 }
 
 func TestStuckLockOnThreeServers(t *testing.T) {
-	onImages(t, oldestAndNewest[:1], func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest[:1], func(t *testing.T, g *servers.Group) {
 		var clients []*goredis9.Client
 		var addresses []string
 		for _, s := range g.Nodes(t, 3) {
 			c := goredis9.NewClient(&goredis9.Options{Addr: s.Addr(), ReadTimeout: time.Minute})
-			closeAfter(t, c)
+			app.CloseAfter(t, c)
 			clients, addresses = append(clients, c), append(addresses, s.Addr())
 		}
 		hung := pooltest.NewProxy(t, addresses[2])
@@ -93,19 +95,19 @@ func TestStuckLockOnThreeServers(t *testing.T) {
 }
 
 func TestStuckLockOnACluster(t *testing.T) {
-	skipIfShort(t)
-	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
+	suite.SkipIfShort(t)
+	suite.OnImages(t, suite.OldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
 		nodes := g.Cluster(t, 3)
 		seed := nodes[0].Addr()
 		c := goredis9.NewClusterClient(&goredis9.ClusterOptions{Addrs: []string{seed}, ReadTimeout: time.Minute})
-		closeAfter(t, c)
+		app.CloseAfter(t, c)
 		o := operator{t, "redis://" + seed + "?cluster=true"}
 		o.findAndBreak(func(name, value string) error { return c.Set(t.Context(), name, value, time.Hour).Err() })
 
 		// The lock "a" is on the last master, and "b" on the first one.
 		hung, err := c.MasterForKey(t.Context(), "a")
-		must(t, err)
-		must(t, nodes[2].Pause())
+		suite.Must(t, err)
+		suite.Must(t, nodes[2].Pause())
 		o.until("the master "+hung.Options().Addr+": no answer", "status", "a")
 		o.until("b: free", "status", "a", "b")
 		o.until(hung.Options().Addr, "list")

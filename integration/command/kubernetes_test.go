@@ -1,6 +1,6 @@
 //go:build !short
 
-package integration
+package command
 
 import (
 	"os"
@@ -17,7 +17,7 @@ import (
 
 // The manifests in docs/kubernetes contain only fields that Kubernetes defines, with values of the right types.
 func TestKubernetesManifests(t *testing.T) {
-	files, err := filepath.Glob("../docs/kubernetes/*.yaml")
+	files, err := filepath.Glob("../../docs/kubernetes/*.yaml")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("found no manifests: %v", err)
 	}

@@ -1,6 +1,6 @@
 //go:build !short
 
-package integration
+package command
 
 import (
 	"fmt"
@@ -15,13 +15,14 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
 // manifest returns the object of the given kind from a file in docs/kubernetes.
 func manifest[T any](t *testing.T, file, kind string) (object T) {
 	t.Helper()
-	text, err := os.ReadFile("../docs/kubernetes/" + file)
+	text, err := os.ReadFile("../../docs/kubernetes/" + file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +75,7 @@ func TestCronJobManifestRunsOnce(t *testing.T) {
 	}
 	command[at] = "--wait=0.1"
 
-	onImages(t, oldestAndNewest[:1], func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest[:1], func(t *testing.T, g *servers.Group) {
 		dir, err := buildCommand()
 		if err != nil {
 			t.Fatal(err)

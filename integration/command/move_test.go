@@ -1,4 +1,4 @@
-package integration
+package command
 
 import (
 	"context"
@@ -13,6 +13,10 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
@@ -20,7 +24,7 @@ import (
 // that page. At the far end, the first server dies. No two clients hold a lock at the same time, no holder loses its
 // lock, and the fencing tokens rise.
 func TestMoveInGuide(t *testing.T) {
-	onNodesOf(t, oldestAndNewest[1:], []int{3}, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodesOf(t, suite.OldestAndNewest[1:], []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		there := moveInGuide(t, "Steps", nodes)
 		back := moveInGuide(t, "Going back", nodes)
 		s := newMovingService(t, nodes)
@@ -46,8 +50,8 @@ type guidedMove struct {
 
 // moveInGuide reads the steps under the given heading of docs/redlock.md.
 func moveInGuide(t *testing.T, heading string, nodes []*servers.Server) guidedMove {
-	page, err := os.ReadFile("../docs/redlock.md")
-	must(t, err)
+	page, err := os.ReadFile("../../docs/redlock.md")
+	suite.Must(t, err)
 	_, section, _ := strings.Cut(string(page), "\n### "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n#")
 	section = regexp.MustCompile(`redis://[\w.:]+`).ReplaceAllStringFunc(section, func(url string) string {
@@ -82,8 +86,8 @@ func (s *movingService) follow(move guidedMove) {
 // machine, a check can also fail because a server is slow.
 func (s *movingService) repeatUntil(command string, status int, text string) {
 	dir, err := buildCommand()
-	must(s.t, err)
-	eventually(s.t, "another result of "+command, func() bool {
+	suite.Must(s.t, err)
+	expect.Eventually(s.t, "another result of "+command, func() bool {
 		cmd := exec.Command("sh", "-c", command)
 		cmd.Env = []string{"PATH=" + dir}
 		out, _ := cmd.CombinedOutput()
@@ -103,23 +107,23 @@ func (s *movingService) repeatUntil(command string, status int, text string) {
 // expire lets a key expire now on all servers.
 func (s *movingService) expire(key string) {
 	for _, server := range s.nodes {
-		do(s.t, server, "PEXPIRE", key, 0)
+		admin.Do(s.t, server, "PEXPIRE", key, 0)
 	}
 }
 
 // retain runs a job whose lock stays on the given servers after its client has gone.
 func (s *movingService) retain(nodes []*servers.Server) {
-	l := locker(s.t, nodes).With(longTimeout)
-	must(s.t, l.Do(testContext(s.t), retainedLock, func(ctx context.Context) error {
-		held(s.t, nodes, retainedLock, redlatch.FromContext(ctx).Value())
+	l := app.Locker(s.t, nodes).With(app.LongTimeout)
+	suite.Must(s.t, l.Do(suite.Context(s.t), retainedLock, func(ctx context.Context) error {
+		expect.Held(s.t, nodes, retainedLock, redlatch.FromContext(ctx).Value())
 		return nil
 	}, redlatch.WithMinHold(12*time.Hour)))
-	must(s.t, l.Close(testContext(s.t)))
+	suite.Must(s.t, l.Close(suite.Context(s.t)))
 }
 
 // wantRetained checks that a client of the given servers cannot repeat the job.
 func (s *movingService) wantRetained(nodes []*servers.Server) {
-	err := locker(s.t, nodes).NewMutex(retainedLock, longTimeout).TryLock(testContext(s.t))
+	err := app.Locker(s.t, nodes).NewMutex(retainedLock, app.LongTimeout).TryLock(suite.Context(s.t))
 	if !errors.Is(err, redlatch.ErrTaken) {
 		s.t.Errorf("the retained lock on %d servers: got %v, want ErrTaken", len(nodes), err)
 	}
@@ -128,36 +132,36 @@ func (s *movingService) wantRetained(nodes []*servers.Server) {
 // loseFirstServer kills the first server while each lock is held, and later starts it without its data.
 func (s *movingService) loseFirstServer() {
 	t := s.t
-	rs, _ := dropinOn(t, s.nodes, allReplaced)
+	rs, _ := app.DropinOn(t, s.nodes, app.AllReplaced)
 	report := rs.NewMutex(reportLock, endlessTries...)
-	must(t, report.LockContext(testContext(t)))
+	suite.Must(t, report.LockContext(suite.Context(t)))
 	s.reports.write("begin 0")
-	eventually(t, "a leader", func() bool { return s.leader.Load() != nil })
+	expect.Eventually(t, "a leader", func() bool { return s.leader.Load() != nil })
 	leader := s.leader.Load()
-	eventually(t, "all keys of both locks", func() bool { // the guide promises nothing for a lock that lacks its third key
+	expect.Eventually(t, "all keys of both locks", func() bool { // the guide promises nothing for a lock that lacks its third key
 		_, err := report.Extend()
-		must(t, err)
-		extend(t, leader)
+		suite.Must(t, err)
+		app.Extend(t, leader)
 		return s.allHave(reportLock, report.Value()) && s.allHave(leaderLock, leader.Value())
 	})
 
-	must(t, s.nodes[0].Kill())
-	extend(t, leader)
+	suite.Must(t, s.nodes[0].Kill())
+	app.Extend(t, leader)
 	s.wantRetained(s.nodes)
 	_, err := report.Extend()
-	must(t, err)
+	suite.Must(t, err)
 	s.reports.write("end")
 	_, err = report.Unlock()
-	must(t, err)
+	suite.Must(t, err)
 	s.awaitTurns()
-	must(t, s.nodes[0].Start())
+	suite.Must(t, s.nodes[0].Start())
 }
 
 // allHave reports whether each server has the key of a holder. A reservation has the same value, but expires within a second.
 func (s *movingService) allHave(name, value string) bool {
 	const script = "return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('PTTL', KEYS[1]) > 1000 and 1 or 0"
 	for _, server := range s.nodes {
-		if fmt.Sprint(do(s.t, server, "EVAL", script, 1, name, value)) != "1" {
+		if fmt.Sprint(admin.Do(s.t, server, "EVAL", script, 1, name, value)) != "1" {
 			return false
 		}
 	}
@@ -167,7 +171,7 @@ func (s *movingService) allHave(name, value string) bool {
 // buildProgramInGuide returns the executable of the guide's program. TestCodeInGuides compares its source with the page.
 func buildProgramInGuide(t *testing.T) string {
 	program := filepath.Join(t.TempDir(), "redlock")
-	if out, err := exec.Command("go", "build", "-o", program, "./recipes/redlock").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-o", program, "../recipes/redlock").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	return program

@@ -1,4 +1,4 @@
-package integration
+package command
 
 import (
 	"context"
@@ -15,6 +15,9 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	dropin "github.com/redlatch/redlatch/redsync"
 )
@@ -27,7 +30,7 @@ const (
 )
 
 // endlessTries makes a mutex wait until its context ends.
-var endlessTries = []dropin.Option{longTimeoutDropin, dropin.WithTries(1_000_000)}
+var endlessTries = []dropin.Option{app.LongTimeoutDropin, dropin.WithTries(1_000_000)}
 
 // A movingService is the service of TestMoveInGuide. Each of its replicas is a candidate for leaderLock, and competes for
 // reportLock both with the guide's program and with the drop-in.
@@ -49,7 +52,7 @@ type movingReplica struct {
 
 func newMovingService(t *testing.T, nodes []*servers.Server) *movingService {
 	_, err := buildCommand() // before any lock is held
-	must(t, err)
+	suite.Must(t, err)
 	return &movingService{t: t, nodes: nodes, program: buildProgramInGuide(t), reports: newTurnLog(t), leaders: newTurnLog(t)}
 }
 
@@ -61,7 +64,7 @@ func (s *movingService) rollOut(setting string) {
 		s.replicas[0].stop()
 		s.replicas = s.replicas[1:]
 	}
-	eventually(s.t, "a leader with "+setting, func() bool { return s.leader.Load() != nil })
+	expect.Eventually(s.t, "a leader with "+setting, func() bool { return s.leader.Load() != nil })
 }
 
 // awaitTurns returns when each client has begun and finished another turn.
@@ -72,7 +75,7 @@ func (s *movingService) awaitTurns() {
 		goals[&r.dropinTurns] = r.dropinTurns.Load() + 2
 	}
 	for turns, goal := range goals {
-		eventually(s.t, "turns of each client", func() bool { return turns.Load() >= goal })
+		expect.Eventually(s.t, "turns of each client", func() bool { return turns.Load() >= goal })
 	}
 }
 
@@ -91,7 +94,7 @@ func (s *movingService) serversOf(setting string) []*servers.Server {
 }
 
 func (s *movingService) start(setting string) *movingReplica {
-	rs, _ := dropinOn(s.t, s.serversOf(setting), allReplaced)
+	rs, _ := app.DropinOn(s.t, s.serversOf(setting), app.AllReplaced)
 	ctx, cancel := context.WithCancel(s.t.Context())
 	r := new(movingReplica)
 	var clients sync.WaitGroup
@@ -173,7 +176,7 @@ func (s *movingService) lead(replica context.Context, l *redlatch.Locker) {
 		s.leader.Store(nil)
 		s.leaders.write("end")
 		return nil
-	}, longTimeout, redlatch.WithFence())
+	}, app.LongTimeout, redlatch.WithFence())
 	if replica.Err() == nil || errors.Is(err, redlatch.ErrLost) {
 		s.t.Errorf("Lead: %v", err)
 	}
@@ -185,7 +188,7 @@ type turnLog struct{ file *os.File }
 
 func newTurnLog(t *testing.T) turnLog {
 	file, err := os.OpenFile(filepath.Join(t.TempDir(), "turns"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
-	must(t, err)
+	suite.Must(t, err)
 	t.Cleanup(func() { file.Close() })
 	return turnLog{file}
 }
@@ -196,7 +199,7 @@ func (l turnLog) write(line string) { fmt.Fprintln(l.file, line) }
 func (l turnLog) verify(t *testing.T) {
 	t.Helper()
 	text, err := os.ReadFile(l.file.Name())
-	must(t, err)
+	suite.Must(t, err)
 	var latest uint64
 	for turn := range slices.Chunk(slices.Collect(strings.Lines(string(text))), 2) {
 		var token uint64

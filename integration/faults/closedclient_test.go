@@ -1,4 +1,4 @@
-package integration
+package faults
 
 import (
 	"context"
@@ -15,6 +15,10 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
@@ -30,36 +34,36 @@ type closableDriver func(t *testing.T, addrs ...string) (pool.Pool, func())
 
 var closableDrivers = map[string]closableDriver{
 	"redigo": func(t *testing.T, addrs ...string) (pool.Pool, func()) {
-		p := closing(t, &redis.Pool{MaxIdle: 10, Dial: func() (redis.Conn, error) { return redis.Dial("tcp", addrs[0]) }})
+		p := app.Closing(t, &redis.Pool{MaxIdle: 10, Dial: func() (redis.Conn, error) { return redis.Dial("tcp", addrs[0]) }})
 		return redigo.NewPool(p), func() { p.Close() }
 	},
 	"go-redis 9": func(t *testing.T, addrs ...string) (pool.Pool, func()) {
 		c := goredis9.NewUniversalClient(&goredis9.UniversalOptions{Addrs: addrs})
-		closeAfter(t, c)
+		app.CloseAfter(t, c)
 		return goredis.NewPool(c), func() { c.Close() }
 	},
 	"go-redis 8": func(t *testing.T, addrs ...string) (pool.Pool, func()) {
 		c := goredis8.NewUniversalClient(&goredis8.UniversalOptions{Addrs: addrs})
-		closeAfter(t, c)
-		return nodeOf(dropingoredis8.NewPool(c)), func() { c.Close() }
+		app.CloseAfter(t, c)
+		return app.NodeOf(dropingoredis8.NewPool(c)), func() { c.Close() }
 	},
 	"rueidis": func(t *testing.T, addrs ...string) (pool.Pool, func()) {
-		c := newRueidis(t, rueidisclient.ClientOption{InitAddress: addrs})
+		c := app.NewRueidis(t, rueidisclient.ClientOption{InitAddress: addrs})
 		return rueidis.NewPool(c), c.Close
 	},
 	"rueidiscompat": func(t *testing.T, addrs ...string) (pool.Pool, func()) {
-		c := newRueidis(t, rueidisclient.ClientOption{InitAddress: addrs})
-		return nodeOf(dropinrueidis.NewPool(rueidiscompat.NewAdapter(c))), c.Close
+		c := app.NewRueidis(t, rueidisclient.ClientOption{InitAddress: addrs})
+		return app.NodeOf(dropinrueidis.NewPool(rueidiscompat.NewAdapter(c))), c.Close
 	},
 	"valkey-go": func(t *testing.T, addrs ...string) (pool.Pool, func()) {
-		c := newValkey(t, valkey.ClientOption{InitAddress: addrs})
+		c := app.NewValkey(t, valkey.ClientOption{InitAddress: addrs})
 		return valkeygo.NewPool(c), c.Close
 	},
 }
 
 // A program has waited for a lock, and closes its Redis clients, but not its Locker.
 func TestNoGoroutineOutlivesTheClient(t *testing.T) {
-	onNodesSequentially(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodesSequentially(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		var clients [][]string
 		for _, s := range nodes {
 			clients = append(clients, []string{s.Addr()})
@@ -72,8 +76,8 @@ func TestNoGoroutineOutlivesTheClient(t *testing.T) {
 			t.Run(name, func(t *testing.T) { waitAndCloseClients(t, open, clients, subscribed) })
 		}
 		for _, s := range nodes {
-			do(t, s, "ACL", "SETUSER", "default", "-subscribe")
-			defer do(t, s, "ACL", "SETUSER", "default", "+@all")
+			admin.Do(t, s, "ACL", "SETUSER", "default", "-subscribe")
+			defer admin.Do(t, s, "ACL", "SETUSER", "default", "+@all")
 		}
 		for name, open := range closableDrivers {
 			t.Run(name+" without subscriptions", func(t *testing.T) { waitAndCloseClients(t, open, clients, nil) })
@@ -82,8 +86,8 @@ func TestNoGoroutineOutlivesTheClient(t *testing.T) {
 }
 
 func TestNoGoroutineOutlivesAClusterClient(t *testing.T) {
-	needServers(t)
-	masters := engine.Lease(t, oldestAndNewest[0]).Cluster(t, 3)
+	suite.NeedServers(t)
+	masters := suite.Engine.Lease(t, suite.OldestAndNewest[0]).Cluster(t, 3)
 	for _, name := range []string{"go-redis 9", "rueidis", "valkey-go"} {
 		t.Run(name, func(t *testing.T) {
 			waitAndCloseClients(t, closableDrivers[name], [][]string{{masters[0].Addr(), masters[1].Addr()}}, masters)
@@ -94,8 +98,8 @@ func TestNoGoroutineOutlivesAClusterClient(t *testing.T) {
 // waitAndCloseClients opens a client for each list of addresses. It lets a call wait until the given servers have a
 // subscription, closes the clients, and looks for goroutines.
 func waitAndCloseClients(t *testing.T, open closableDriver, clients [][]string, subscribed []*servers.Server) {
-	eventually(t, "no earlier subscription", func() bool {
-		return !slices.ContainsFunc(subscribed, func(s *servers.Server) bool { return subscriptionsOn(t, s) > 0 })
+	expect.Eventually(t, "no earlier subscription", func() bool {
+		return !slices.ContainsFunc(subscribed, func(s *servers.Server) bool { return admin.SubscriptionsOn(t, s) > 0 })
 	})
 	before := goleak.IgnoreCurrent()
 	var pools []pool.Pool
@@ -104,22 +108,22 @@ func waitAndCloseClients(t *testing.T, open closableDriver, clients [][]string, 
 		p, closeClient := open(t, addrs...)
 		pools, closers = append(pools, p), append(closers, closeClient)
 	}
-	l := redlatch.New(pools...).With(longTimeout)
+	l := redlatch.New(pools...).With(app.LongTimeout)
 	holder := l.NewMutex(t.Name())
-	lock(t, holder)
-	hook, waits := waitingHook()
+	app.Lock(t, holder)
+	hook, waits := app.WaitingHook()
 	done := make(chan error, 1)
-	go func() { done <- l.Do(testContext(t), t.Name(), func(context.Context) error { return nil }, hook) }()
+	go func() { done <- l.Do(suite.Context(t), t.Name(), func(context.Context) error { return nil }, hook) }()
 	select {
 	case <-waits:
 	case err := <-done:
 		t.Fatalf("Do has not waited: %v", err)
 	}
-	eventually(t, "a subscription on each server", func() bool {
-		return !slices.ContainsFunc(subscribed, func(s *servers.Server) bool { return subscriptionsOn(t, s) == 0 })
+	expect.Eventually(t, "a subscription on each server", func() bool {
+		return !slices.ContainsFunc(subscribed, func(s *servers.Server) bool { return admin.SubscriptionsOn(t, s) == 0 })
 	})
-	unlock(t, holder)
-	must(t, <-done)
+	app.Unlock(t, holder)
+	suite.Must(t, <-done)
 	for _, closeClient := range closers {
 		closeClient()
 	}

@@ -1,4 +1,4 @@
-package integration
+package faults
 
 import (
 	"context"
@@ -13,6 +13,10 @@ import (
 	goredis9 "github.com/redis/go-redis/v9"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool/goredis"
 )
@@ -29,9 +33,6 @@ const (
 	guardedPrefix = "app:{redlatch}:"
 )
 
-// clusterDrivers lists the drivers that support a Redis Cluster of each version.
-var clusterDrivers = []string{"go-redis 9", "rueidis", "valkey-go"}
-
 // A failover is a Redis Cluster whose middle master is about to fail. The clients are the user in docs/operating.md.
 type failover struct {
 	*testing.T
@@ -42,14 +43,14 @@ type failover struct {
 func newFailover(t *testing.T, g *servers.Group) failover {
 	f := failover{t, g.FailoverCluster(t)}
 	for _, s := range append([]*servers.Server{f.Master, f.Replica}, f.Others...) {
-		setUserInGuide(t, s)
-		setUser(t, s, "locks", "~app:*")
+		admin.SetUserInGuide(t, s)
+		admin.SetUser(t, s, "locks", "~app:*")
 	}
-	must(t, awaitVote(t, f.Master, guardedPrefix+"before", time.Millisecond))
-	eventually(t, "the replica has all keys", func() bool {
-		return do(t, f.Replica, "DBSIZE") == do(t, f.Master, "DBSIZE")
+	suite.Must(t, app.AwaitVote(t, f.Master, guardedPrefix+"before", time.Millisecond))
+	expect.Eventually(t, "the replica has all keys", func() bool {
+		return admin.Do(t, f.Replica, "DBSIZE") == admin.Do(t, f.Master, "DBSIZE")
 	})
-	must(t, f.StopReplication())
+	suite.Must(t, f.StopReplication())
 	return f
 }
 
@@ -63,13 +64,13 @@ func (f failover) strandedLocker() *redlatch.Locker {
 		return new(net.Dialer).DialContext(ctx, network, addr)
 	}
 	client := goredis9.NewClusterClient(&goredis9.ClusterOptions{Addrs: []string{only}, Dialer: dial, Username: "locks", Password: "password"})
-	closeAfter(f, client)
+	app.CloseAfter(f, client)
 	return abandoningLocker(f.T, redlatch.New(goredis.NewPool(client))).With(redlatch.WithPrefix(guardedPrefix))
 }
 
 // locker returns a Locker that can reach all servers.
 func (f failover) locker(driver string) *redlatch.Locker {
-	p := poolsOfUser(f.T, []string{f.Others[0].Addr(), f.Others[1].Addr()}, "")[driver]
+	p := app.PoolsOfUser(f.T, []string{f.Others[0].Addr(), f.Others[1].Addr()}, "")[driver]
 	return abandoningLocker(f.T, redlatch.New(p)).With(redlatch.WithPrefix(guardedPrefix))
 }
 
@@ -77,7 +78,7 @@ func (f failover) locker(driver string) *redlatch.Locker {
 func (f failover) holdLocks() map[string][]*rivalry {
 	l := f.strandedLocker()
 	rivalries := make(map[string][]*rivalry)
-	for _, driver := range clusterDrivers {
+	for _, driver := range app.ClusterDrivers {
 		rivalries[driver] = []*rivalry{
 			unprotectedRivalry(f.T, l, "unprotected, "+driver),
 			newRivalry(f.T, l, "delay, "+driver, clusterExpiry, redlatch.WithStartDelay(clusterProtection)),
@@ -104,19 +105,19 @@ func (f failover) contend(rivalries map[string][]*rivalry) (judge func()) {
 	}
 }
 
-// failOver causes the fault, and waits until the cluster has promoted the replica.
+// admin.FailOver causes the fault, and waits until the cluster has promoted the replica.
 func (f failover) failOver(fault func() error) {
 	f.Helper()
-	must(f.T, f.SetNodeTimeout(clusterNodeTimeout))
-	must(f.T, fault())
-	must(f.T, f.AwaitPromotion())
+	suite.Must(f.T, f.SetNodeTimeout(clusterNodeTimeout))
+	suite.Must(f.T, fault())
+	suite.Must(f.T, f.AwaitPromotion())
 }
 
 // The holder stays with a master that is cut off, and other clients reach the promoted replica. The start delay and the
 // restart guard each prevent a second holder.
 func TestOneHolderOnASplitCluster(t *testing.T) {
-	skipIfShort(t)
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.SkipIfShort(t)
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		f := newFailover(t, g)
 		rivalries := f.holdLocks()
 		f.failOver(f.Split)
@@ -128,13 +129,13 @@ func TestOneHolderOnASplitCluster(t *testing.T) {
 // A master crashes while clients wait for locks that its replica lacks. The start delay and the restart guard each
 // prevent a second holder.
 func TestOneHolderAfterACrashInACluster(t *testing.T) {
-	skipIfShort(t)
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.SkipIfShort(t)
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		f := newFailover(t, g)
 		judge := f.contend(f.holdLocks())
-		for _, driver := range clusterDrivers {
-			eventually(t, driver+" waits on the old master", func() bool {
-				return do(t, f.Master, "EXISTS", guardedPrefix+"unprotected, "+driver+":redlatch:queue") == int64(1)
+		for _, driver := range app.ClusterDrivers {
+			expect.Eventually(t, driver+" waits on the old master", func() bool {
+				return admin.Do(t, f.Master, "EXISTS", guardedPrefix+"unprotected, "+driver+":redlatch:queue") == int64(1)
 			})
 		}
 		f.failOver(f.Master.Kill)
@@ -145,25 +146,25 @@ func TestOneHolderAfterACrashInACluster(t *testing.T) {
 // After a failover in a Redis Cluster, an idle Locker begins the waiting period of the restart guard on the new master.
 // Each driver needs its own cluster, because all clients share the guard's record.
 func TestRestartGuardOfAnIdleClusterClient(t *testing.T) {
-	skipIfShort(t)
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
-		for i, driver := range clusterDrivers {
-			if g.Image() != oldestAndNewest[i%2] {
+	suite.SkipIfShort(t)
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
+		for i, driver := range app.ClusterDrivers {
+			if g.Image() != suite.OldestAndNewest[i%2] {
 				continue
 			}
 			t.Run(driver, func(t *testing.T) {
 				t.Parallel()
 				f := newFailover(t, g)
 				l := f.locker(driver).With(shortGuard)
-				must(t, l.Lead(testContext(t), "job", noWork))
+				suite.Must(t, l.Lead(suite.Context(t), "job", app.NoWork))
 				info, err := f.Replica.Info("server")
-				must(t, err)
+				suite.Must(t, err)
 				f.failOver(f.Master.Kill)
-				eventually(t, "the guard's record has the run id of the new master", func() bool {
-					record, err := redis.String(f.Replica.Do("GET", guardKey))
+				expect.Eventually(t, "the guard's record has the run id of the new master", func() bool {
+					record, err := redis.String(f.Replica.Do("GET", admin.GuardKey))
 					return err == nil && strings.HasPrefix(record, info["run_id"])
 				})
-				must(t, l.Lead(testContext(t), "job", noWork))
+				suite.Must(t, l.Lead(suite.Context(t), "job", app.NoWork))
 			})
 		}
 	})

@@ -1,4 +1,4 @@
-package integration
+package faults
 
 import (
 	"errors"
@@ -8,19 +8,21 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // A demoted master that has not synchronized lacks the keys of the new master, or has outdated keys.
 func TestDemotedMasterNeverSaysNo(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Spare(t, 1)
 		_, err := s[0].Do("SET", "outdated", "another")
-		must(t, err)
+		suite.Must(t, err)
 		_, err = s[0].Do("REPLICAOF", "127.0.0.1", "1") // no server listens there, in the container
-		must(t, err)
-		node := pools(t, s)[0]
+		suite.Must(t, err)
+		node := app.Pools(t, s)[0]
 		for _, req := range []pool.Request{
 			{Op: pool.Acquire, Explain: true},
 			{Op: pool.Acquire, Wait: true},
@@ -37,7 +39,7 @@ func TestDemotedMasterNeverSaysNo(t *testing.T) {
 		} {
 			for _, req.Name = range []string{"missing", "outdated"} {
 				req.Value, req.Expiry = "v", time.Minute
-				if a, err := node.Ask(testContext(t), req); !strings.Contains(fmt.Sprint(err), "READONLY") {
+				if a, err := node.Ask(suite.Context(t), req); !strings.Contains(fmt.Sprint(err), "READONLY") {
 					t.Errorf("%+v: got %v, %v, want READONLY", req, a.State, err)
 				}
 			}
@@ -47,15 +49,15 @@ func TestDemotedMasterNeverSaysNo(t *testing.T) {
 
 // The call fails at once even if another client holds the lock, and even if the server has granted plain locks.
 func TestDeniedCommandInAScriptIsAConfigurationError(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Spare(t, 1)
-		l := closingLocker(t, locker(t, s))
-		lock(t, l.NewMutex("taken", longTimeout))
+		l := app.ClosingLocker(t, app.Locker(t, s))
+		app.Lock(t, l.NewMutex("taken", app.LongTimeout))
 		for denied, option := range map[string]redlatch.Option{"-info": redlatch.WithRestartGuard(time.Hour), "-time": redlatch.WithFence()} {
 			_, err := s[0].Do("ACL", "SETUSER", "default", "+@all", denied)
-			must(t, err)
+			suite.Must(t, err)
 			for _, name := range []string{"free", "taken"} {
-				if err := l.NewMutex(name, longTimeout, option).Lock(testContext(t)); !errors.Is(err, redlatch.ErrConfig) {
+				if err := l.NewMutex(name, app.LongTimeout, option).Lock(suite.Context(t)); !errors.Is(err, redlatch.ErrConfig) {
 					t.Errorf("%s, %s lock: got %v, want ErrConfig", denied, name, err)
 				}
 			}

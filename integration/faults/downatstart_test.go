@@ -1,4 +1,4 @@
-package integration
+package faults
 
 import (
 	"testing"
@@ -7,6 +7,8 @@ import (
 	"github.com/valkey-io/valkey-go"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/pooltest"
@@ -16,7 +18,7 @@ import (
 
 // With ForceSingleClient, a program starts while a server is down, and uses that server later, as docs/redlock.md says.
 func TestStartWhileAServerIsDown(t *testing.T) {
-	onNodesOf(t, oldestAndNewest[1:], []int{3}, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodesOf(t, suite.OldestAndNewest[1:], []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		proxy := pooltest.NewProxy(t, nodes[2].Addr())
 		proxy.Refuse()
 		address := []string{proxy.Addr()}
@@ -33,15 +35,15 @@ func TestStartWhileAServerIsDown(t *testing.T) {
 
 		late := map[string]pool.Pool{"rueidis": rueidispool.NewPool(r), "valkey-go": valkeygo.NewPool(v)}
 		for name, p := range late {
-			m := redlatch.New(append(pools(t, nodes[:2]), p)...).NewMutex(name+":down", longTimeout)
-			lock(t, m)
-			unlock(t, m)
+			m := redlatch.New(append(app.Pools(t, nodes[:2]), p)...).NewMutex(name+":down", app.LongTimeout)
+			app.Lock(t, m)
+			app.Unlock(t, m)
 		}
 		proxy.Accept(t)
 		for name, p := range late {
-			m := redlatch.New(p).NewMutex(name+":up", longTimeout)
-			lock(t, m)
-			unlock(t, m)
+			m := redlatch.New(p).NewMutex(name+":up", app.LongTimeout)
+			app.Lock(t, m)
+			app.Unlock(t, m)
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package integration
+package faults
 
 import (
 	"context"
@@ -10,6 +10,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
 	"github.com/redlatch/redlatch/pool/pooltest"
@@ -36,9 +38,9 @@ func (f beforeCommand) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 func changingRing(t *testing.T, matches func(redis.Cmder) bool) *redis.Ring {
 	old, successor := miniredis.RunT(t), miniredis.RunT(t)
 	ring := redis.NewRing(&redis.RingOptions{Addrs: map[string]string{"old": old.Addr()}})
-	closeAfter(t, ring)
+	app.CloseAfter(t, ring)
 	replace := sync.OnceFunc(func() { ring.SetAddrs(map[string]string{"new": successor.Addr()}) })
-	must(t, ring.ForEachShard(t.Context(), func(_ context.Context, shard *redis.Client) error {
+	suite.Must(t, ring.ForEachShard(t.Context(), func(_ context.Context, shard *redis.Client) error {
 		shard.AddHook(beforeCommand(func(cmd redis.Cmder) {
 			if matches(cmd) {
 				replace()
@@ -51,18 +53,18 @@ func changingRing(t *testing.T, matches func(redis.Cmder) bool) *redis.Ring {
 
 func TestLockSurvivesAChangeOfARing(t *testing.T) {
 	ring := changingRing(t, func(cmd redis.Cmder) bool { return cmd.Name() == "set" })
-	m := redlatch.New(goredis.NewPool(ring)).NewMutex("job", longTimeout)
-	lock(t, m)
-	unlock(t, m)
+	m := redlatch.New(goredis.NewPool(ring)).NewMutex("job", app.LongTimeout)
+	app.Lock(t, m)
+	app.Unlock(t, m)
 }
 
 func TestListBlamesNoClosedClientForAChangeOfARing(t *testing.T) {
 	ring := changingRing(t, func(cmd redis.Cmder) bool { // only the script that scans a server has no keys
 		return cmd.Name() == "evalsha" && cmd.Args()[2] == 0
 	})
-	l := redlatch.New(goredis.NewPool(ring)).With(longTimeout)
+	l := redlatch.New(goredis.NewPool(ring)).With(app.LongTimeout)
 	var err error
-	for _, err = range l.List(testContext(t), "") {
+	for _, err = range l.List(suite.Context(t), "") {
 	}
 	if !errors.Is(err, redis.ErrClosed) || errors.Is(err, redlatch.ErrConfig) {
 		t.Errorf("got %v, want redis.ErrClosed without ErrConfig", err)
@@ -73,17 +75,17 @@ func TestListBlamesNoClosedClientForAChangeOfARing(t *testing.T) {
 func TestClosedClientsOfGoRedis(t *testing.T) {
 	addr := pooltest.NewServer(t).Addr()
 	single := redis.NewClient(&redis.Options{Addr: addr})
-	closeAfter(t, single)
+	app.CloseAfter(t, single)
 	pipeliner, err := single.AutoPipeline()
-	must(t, err)
+	suite.Must(t, err)
 	for name, client := range map[string]redis.UniversalClient{
 		"pipeliner of an open client": pipeliner,
 		"ring":                        redis.NewRing(&redis.RingOptions{Addrs: map[string]string{"a": addr}}),
 		"cluster":                     oneServerCluster(addr),
 		"failover":                    redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: []string{addr}}),
 	} {
-		must(t, client.Close())
-		err := redlatch.New(goredis.NewPool(client)).With(longTimeout).NewMutex("job").Lock(testContext(t))
+		suite.Must(t, client.Close())
+		err := redlatch.New(goredis.NewPool(client)).With(app.LongTimeout).NewMutex("job").Lock(suite.Context(t))
 		if !errors.Is(err, redlatch.ErrConfig) || !errors.Is(err, pool.ErrClientClosed) {
 			t.Errorf("%s: got %v, want ErrConfig and ErrClientClosed", name, err)
 		}

@@ -1,4 +1,4 @@
-package integration
+package faults
 
 import (
 	"context"
@@ -11,6 +11,9 @@ import (
 	rueidisclient "github.com/redis/rueidis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool/goredis"
 	"github.com/redlatch/redlatch/pool/pooltest"
@@ -21,9 +24,9 @@ import (
 // connections still lead to the old master. Each client nevertheless acquires a lock at its first attempt. Clients that
 // wait for a lock still acquire it in turn.
 func TestFailoverBehindAName(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Spare(t, 2)
-		must(t, s[1].Follow(s[0]))
+		suite.Must(t, s[1].Follow(s[0]))
 		proxy := pooltest.NewProxy(t, s[0].Addr())
 		idle := make(map[string]*redlatch.Locker)
 		var mu sync.Mutex
@@ -32,12 +35,12 @@ func TestFailoverBehindAName(t *testing.T) {
 		var group sync.WaitGroup
 		defer group.Wait()
 		defer cancel()
-		for _, driver := range subscribingDrivers {
-			idle[driver] = closingLocker(t, redlatch.New(drivers[driver](t, proxy.Addr())))
-			m := idle[driver].NewMutex("before", longTimeout)
-			lock(t, m)
-			unlock(t, m)
-			busy := closingLocker(t, redlatch.New(drivers[driver](t, proxy.Addr()))).NewMutex("lock", shortExpiry)
+		for _, driver := range app.SubscribingDrivers {
+			idle[driver] = app.ClosingLocker(t, redlatch.New(app.Drivers[driver](t, proxy.Addr())))
+			m := idle[driver].NewMutex("before", app.LongTimeout)
+			app.Lock(t, m)
+			app.Unlock(t, m)
+			busy := app.ClosingLocker(t, redlatch.New(app.Drivers[driver](t, proxy.Addr()))).NewMutex("lock", app.ShortExpiry)
 			group.Go(func() {
 				for ctx.Err() == nil {
 					if err := busy.Lock(ctx); err != nil {
@@ -58,37 +61,37 @@ func TestFailoverBehindAName(t *testing.T) {
 			mu.Lock()
 			turns = nil
 			mu.Unlock()
-			eventually(t, "three rounds in which the clients acquire the lock in the same order", func() bool {
+			expect.Eventually(t, "three rounds in which the clients acquire the lock in the same order", func() bool {
 				mu.Lock()
 				defer mu.Unlock()
-				n := len(subscribingDrivers)
+				n := len(app.SubscribingDrivers)
 				last := turns[max(0, len(turns)-3*n):]
 				return len(last) == 3*n && slices.Equal(last[:2*n], last[n:]) && len(slices.Compact(slices.Sorted(slices.Values(last[:n])))) == n
 			})
 		}
 		awaitTurns()
 
-		must(t, s[1].Promote())
-		must(t, s[0].Follow(s[1]))
+		suite.Must(t, s[1].Promote())
+		suite.Must(t, s[0].Follow(s[1]))
 		proxy.Redirect(s[1].Addr())
 		// Make the idle clients wait for a held lock. Waiting clients subscribe to notifications, so this checks that
 		// their subscriptions reach the new master.
-		holder := locker(t, s[1:]).NewMutex("held", longTimeout)
-		lock(t, holder)
+		holder := app.Locker(t, s[1:]).NewMutex("held", app.LongTimeout)
+		app.Lock(t, holder)
 		results := make(chan error, len(idle))
 		for driver, l := range idle {
-			if err := l.NewMutex("after, by "+driver, longTimeout).TryLock(testContext(t)); err != nil {
+			if err := l.NewMutex("after, by "+driver, app.LongTimeout).TryLock(suite.Context(t)); err != nil {
 				t.Errorf("%s: TryLock: %v", driver, err)
 			}
-			group.Go(func() { results <- l.Do(ctx, "held", func(context.Context) error { return nil }, longTimeout) })
+			group.Go(func() { results <- l.Do(ctx, "held", func(context.Context) error { return nil }, app.LongTimeout) })
 		}
-		eventually(t, "the new master notifies all waiting clients", func() bool {
+		expect.Eventually(t, "the new master notifies all waiting clients", func() bool {
 			channels, err := redis.Strings(s[1].Do("PUBSUB", "CHANNELS", "redlatch-*"))
-			return err == nil && len(channels) == 2*len(subscribingDrivers)
+			return err == nil && len(channels) == 2*len(app.SubscribingDrivers)
 		})
-		unlock(t, holder)
+		app.Unlock(t, holder)
 		for range idle {
-			must(t, <-results)
+			suite.Must(t, <-results)
 		}
 		awaitTurns()
 	})
@@ -96,34 +99,34 @@ func TestFailoverBehindAName(t *testing.T) {
 
 // If a client gets the address of the master from a Sentinel, it can acquire locks again after the master has failed.
 func TestFailoverBySentinel(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Spare(t, 2)
-		must(t, s[1].Follow(s[0]))
+		suite.Must(t, s[1].Follow(s[0]))
 		address, err := s[1].Sentinel(s[0])
-		must(t, err)
+		suite.Must(t, err)
 		sentinel := goredis9.NewSentinelClient(&goredis9.Options{Addr: address})
-		closeAfter(t, sentinel)
+		app.CloseAfter(t, sentinel)
 		client := goredis9.NewFailoverClient(&goredis9.FailoverOptions{SentinelAddrs: []string{address}, MasterName: "mymaster"})
-		closeAfter(t, client)
-		other := newRueidis(t, rueidisclient.ClientOption{InitAddress: []string{address}, Sentinel: rueidisclient.SentinelOption{MasterSet: "mymaster"}})
+		app.CloseAfter(t, client)
+		other := app.NewRueidis(t, rueidisclient.ClientOption{InitAddress: []string{address}, Sentinel: rueidisclient.SentinelOption{MasterSet: "mymaster"}})
 		mutexes := []*redlatch.Mutex{
-			closingLocker(t, redlatch.New(goredis.NewPool(client))).NewMutex("lock", mediumTimeout),
-			closingLocker(t, redlatch.New(rueidis.NewPool(other))).NewMutex("lock", mediumTimeout),
+			app.ClosingLocker(t, redlatch.New(goredis.NewPool(client))).NewMutex("lock", app.MediumTimeout),
+			app.ClosingLocker(t, redlatch.New(rueidis.NewPool(other))).NewMutex("lock", app.MediumTimeout),
 		}
 		useAll := func() {
 			t.Helper()
 			for _, m := range mutexes {
-				lock(t, m)
-				unlock(t, m)
+				app.Lock(t, m)
+				app.Unlock(t, m)
 			}
 		}
 		useAll()
-		eventually(t, "the Sentinel lists the replica", func() bool {
+		expect.Eventually(t, "the Sentinel lists the replica", func() bool {
 			replicas, err := sentinel.Replicas(t.Context(), "mymaster").Result()
 			return err == nil && len(replicas) == 1
 		})
-		must(t, s[0].RefuseConnections())
-		eventually(t, "the Sentinel promotes the replica", func() bool {
+		suite.Must(t, s[0].RefuseConnections())
+		expect.Eventually(t, "the Sentinel promotes the replica", func() bool {
 			// Force the failover. Otherwise the Sentinel would wait 30 s before starting it.
 			return sentinel.Failover(t.Context(), "mymaster").Err() == nil
 		})

@@ -1,4 +1,4 @@
-package integration
+package faults
 
 import (
 	"bufio"
@@ -20,6 +20,9 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/integration/soak"
 	"github.com/redlatch/redlatch/pool"
@@ -86,9 +89,9 @@ func runFencedClient(goroutines string, addresses []string) error {
 					out.Encode(hold)
 					mu.Unlock()
 				}
-				time.Sleep(workTime)              // simulates work under the lock
-				m.Unlock(context.Background())    // can fail, because a server may be down
-				time.Sleep(contenderDelay(0) / 2) // gives other clients a chance to acquire the lock
+				time.Sleep(app.WorkTime)              // simulates work under the lock
+				m.Unlock(context.Background())        // can fail, because a server may be down
+				time.Sleep(app.ContenderDelay(0) / 2) // gives other clients a chance to acquire the lock
 			}
 		}()
 	}
@@ -97,7 +100,7 @@ func runFencedClient(goroutines string, addresses []string) error {
 			return err
 		}
 	}
-	closeCtx, stop := context.WithTimeout(context.Background(), testTimeout)
+	closeCtx, stop := context.WithTimeout(context.Background(), suite.Timeout)
 	defer stop()
 	locker.Close(closeCtx) // the error is ignored, because servers that are down cannot confirm releases
 	return nil
@@ -123,7 +126,7 @@ func startFencedProcess(t *testing.T, nodes []*servers.Server, goroutines int) *
 		args = append(args, s.Addr())
 	}
 	p := &fencedProcess{cmd: exec.Command(program, args...)}
-	p.cmd.Env = append(os.Environ(), roleVariable+"=fenced", "GORACE=atexit_sleep_ms=0")
+	p.cmd.Env = append(os.Environ(), suite.RoleVariable+"=fenced", "GORACE=atexit_sleep_ms=0")
 	p.cmd.Stderr = os.Stderr
 	in, err := p.cmd.StdinPipe()
 	if err != nil {
@@ -167,7 +170,7 @@ func TestFencingTokensRise(t *testing.T) {
 			t.Fatalf("FENCES_FOR: %v", err)
 		}
 	}
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		nodes := g.NodesAndDurable(t, 3)
 		var processes []*fencedProcess
 		for i := range fencedProcessCount {
@@ -182,7 +185,7 @@ func TestFencingTokensRise(t *testing.T) {
 			})
 		}
 		restarts := restartInTurn(t, nodes, length)
-		eventually(t, "every process has held the lock", func() bool {
+		expect.Eventually(t, "every process has held the lock", func() bool {
 			return !slices.ContainsFunc(processes, func(p *fencedProcess) bool { return p.holdCount.Load() == 0 })
 		})
 		for _, p := range processes {

@@ -1,7 +1,8 @@
-package integration
+package faults
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -9,7 +10,11 @@ import (
 	toxiproxy "github.com/Shopify/toxiproxy/v2"
 	"github.com/rs/zerolog"
 
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
@@ -53,4 +58,24 @@ func newSlowLink(t testing.TB, s *servers.Server) (addr string, delay func(time.
 			t.Fatal(err)
 		}
 	}
+}
+
+func TestStatusAfterAGatewayHasDroppedConnections(t *testing.T) {
+	cases := make(map[string]func(testing.TB, string) pool.Pool)
+	for _, name := range app.SubscribingDrivers {
+		cases[name] = app.Drivers[name]
+	}
+	atOnce(t, cases, func(t *testing.T, s *servers.Server, newPool func(testing.TB, string) pool.Pool, prefix string) error {
+		gateway := newGateway(t, s)
+		l := redlatch.New(newPool(t, gateway.Addr()))
+		want := app.LockMany(t, l.With(app.LongTimeout), prefix)
+		gateway.forget()
+		if got, err := app.Listed(t, l, prefix); err != nil || !slices.Equal(got, want) {
+			return fmt.Errorf("got the list %.100q and %v, want %.100q", got, err, want)
+		}
+		if got, err := l.Status(suite.Context(t), prefix+"10"); err != nil || app.StatusText(got) != want[0] {
+			return fmt.Errorf("got the status %s and %v, want %s", app.StatusText(got), err, want[0])
+		}
+		return nil
+	})
 }

@@ -1,4 +1,4 @@
-package integration
+package faults
 
 import (
 	"context"
@@ -15,6 +15,10 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/redigo"
@@ -38,12 +42,12 @@ type loss struct {
 // holder's function before another client acquires the lock. The test prints the time from when the function notices
 // the cancellation until the other client acquires the lock.
 func TestDoWhileDisconnected(t *testing.T) {
-	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodesOf(t, suite.OldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		var cut atomic.Bool
 		losses := loseAll(t, nodes, func(nodes []*servers.Server) *redlatch.Locker {
 			var pools []pool.Pool
 			for _, s := range nodes {
-				pools = append(pools, redigo.NewPool(closing(t, &redis.Pool{
+				pools = append(pools, redigo.NewPool(app.Closing(t, &redis.Pool{
 					MaxIdle: 10,
 					Dial: func() (redis.Conn, error) {
 						return redis.Dial("tcp", s.Addr(), redis.DialNetDial(func(network, addr string) (net.Conn, error) {
@@ -63,19 +67,19 @@ func TestDoWhileDisconnected(t *testing.T) {
 // has sent renewals during the pause. Do cancels the context of the holder's function before another client acquires
 // the lock.
 func TestDoWhileNodesArePaused(t *testing.T) {
-	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
-		losses := loseAll(t, nodes, func(nodes []*servers.Server) *redlatch.Locker { return locker(t, nodes) }, func() {
-			all(t, nodes, paused.begin)
+	suite.OnNodesOf(t, suite.OldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+		losses := loseAll(t, nodes, func(nodes []*servers.Server) *redlatch.Locker { return app.Locker(t, nodes) }, func() {
+			admin.All(t, nodes, admin.Paused.Begin)
 			time.Sleep(holdExpiry + time.Second) // lets the lock expire on the servers
-			all(t, nodes, paused.end)
+			admin.All(t, nodes, admin.Paused.End)
 		})
 		wantCancelledInTime(t, losses)
 		// On a busy machine, Docker's proxy can deliver a request after the client's last release. Such a request can
 		// create a wait queue, which lasts longer than this test waits.
-		defer logKeys(t, nodes)
-		eventually(t, "no lock on any node", func() bool {
+		defer expect.LogKeys(t, nodes)
+		expect.Eventually(t, "no lock on any node", func() bool {
 			return !slices.ContainsFunc(nodes, func(s *servers.Server) bool {
-				names, err := keysOf(s)
+				names, err := admin.KeysOf(s)
 				return err != nil || slices.ContainsFunc(names, func(name string) bool { return !strings.HasSuffix(name, ":queue") })
 			})
 		})
@@ -109,7 +113,7 @@ func loseAll(t *testing.T, nodes []*servers.Server, newLocker func([]*servers.Se
 	var losses []*loss
 	var holding, done sync.WaitGroup
 	for _, n := range []int{1, len(nodes)} {
-		l, next := newLocker(nodes[:n]), locker(t, nodes[:n])
+		l, next := newLocker(nodes[:n]), app.Locker(t, nodes[:n])
 		for i := range holders {
 			loss := &loss{name: fmt.Sprintf("lock %d of %d", i, n), nodes: n}
 			losses = append(losses, loss)
@@ -127,7 +131,7 @@ func loseAll(t *testing.T, nodes []*servers.Server, newLocker func([]*servers.Se
 // the lock and the second Locker has acquired it.
 func (l *loss) hold(holder, next *redlatch.Locker, ready func()) {
 	defer ready()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*testTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*suite.Timeout)
 	defer cancel()
 	var waits sync.WaitGroup
 	// The node timeout is long, because the nodes respond slowly when a hundred clients send requests at once.
@@ -173,7 +177,7 @@ func wantCancelledInTime(t *testing.T, losses []*loss) {
 			margins = append(margins, margin.Round(100*time.Microsecond))
 		}
 		slices.Sort(margins)
-		fmt.Printf("integration: %s: N=%d: %d of %d holders noticed the loss in time: at least %v before the next client, median %v\n",
+		suite.Report("%s: N=%d: %d of %d holders noticed the loss in time: at least %v before the next client, median %v",
 			t.Name(), losses[0].nodes, inTime, holders, margins[0], margins[holders/2])
 		losses = losses[holders:]
 	}

@@ -1,4 +1,4 @@
-package integration
+package faults
 
 import (
 	"context"
@@ -13,6 +13,10 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
@@ -24,31 +28,31 @@ func TestManyCallsOnAHungServer(t *testing.T) {
 		callers = 200
 		patient = 20 // these callers wait until redlatch gives up, and the other callers have a short context
 	)
-	libraries := unlessShort(subscribingDrivers, "redigo", "go-redis 9")
-	onNodesSequentially(t, []int{len(libraries)}, func(t *testing.T, nodes []*servers.Server) {
+	libraries := suite.UnlessShort(app.SubscribingDrivers, "redigo", "go-redis 9")
+	suite.OnNodesSequentially(t, []int{len(libraries)}, func(t *testing.T, nodes []*servers.Server) {
 		var lockers []*redlatch.Locker
 		for i, name := range libraries {
 			// The clients avoid Docker's proxy, which would keep thousands of connections. The proxy could then run out of
 			// file descriptors, or deliver requests long after the server has resumed.
 			host, port, err := nodes[i].PeerAddr()
-			must(t, err)
+			suite.Must(t, err)
 			// The keys outlast the test, unless they are released.
-			l := redlatch.New(drivers[name](t, net.JoinHostPort(host, port))).With(redlatch.WithExpiry(10 * time.Minute))
-			first := l.NewMutex("first", longTimeout)
-			if err := first.TryLock(testContext(t)); err != nil { // loads the script, so that late acquires take effect
+			l := redlatch.New(app.Drivers[name](t, net.JoinHostPort(host, port))).With(redlatch.WithExpiry(10 * time.Minute))
+			first := l.NewMutex("first", app.LongTimeout)
+			if err := first.TryLock(suite.Context(t)); err != nil { // loads the script, so that late acquires take effect
 				t.Fatal(err)
 			}
-			unlock(t, first)
-			do(t, nodes[i], "CONFIG", "RESETSTAT")
+			app.Unlock(t, first)
+			admin.Do(t, nodes[i], "CONFIG", "RESETSTAT")
 			lockers = append(lockers, l)
 		}
 		goroutines, own := runtime.NumGoroutine(), len(ownGoroutines())
-		all(t, nodes, paused.begin)
-		err := concurrently(len(lockers)*(patient+callers), func(i int) error {
+		admin.All(t, nodes, admin.Paused.Begin)
+		err := suite.Concurrently(len(lockers)*(patient+callers), func(i int) error {
 			l, caller := lockers[i%len(lockers)], i/len(lockers)
 			n, limit := calls/callers, 50*time.Millisecond
 			if caller < patient {
-				n, limit = 1, testTimeout
+				n, limit = 1, suite.Timeout
 			}
 			for call := range n {
 				ctx, cancel := context.WithTimeout(t.Context(), limit)
@@ -63,25 +67,25 @@ func TestManyCallsOnAHungServer(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-		all(t, nodes, paused.end)
+		admin.All(t, nodes, admin.Paused.End)
 
 		defer func() {
 			if t.Failed() {
 				t.Log(strings.Join(ownGoroutines(), "\n\n"))
 			}
 		}()
-		eventually(t, "no goroutine of redlatch", func() bool { return len(ownGoroutines()) <= own })
-		eventually(t, "few goroutines", func() bool { return runtime.NumGoroutine() <= goroutines+maxGrowth })
-		nothingLeftForGood(t, nodes)
-		if !slices.ContainsFunc(nodes, func(s *servers.Server) bool { return commands(t, s)["del"] > 0 }) {
+		expect.Eventually(t, "no goroutine of redlatch", func() bool { return len(ownGoroutines()) <= own })
+		expect.Eventually(t, "few goroutines", func() bool { return runtime.NumGoroutine() <= goroutines+expect.MaxGrowth })
+		expect.NothingLeftForGood(t, nodes)
+		if !slices.ContainsFunc(nodes, func(s *servers.Server) bool { return admin.Commands(t, s)["del"] > 0 }) {
 			t.Error("no late acquire has set a key, so there was nothing to release")
 		}
 		for i, s := range nodes {
 			most := map[string]int{"redigo": 10, "go-redis 9": 10 * runtime.GOMAXPROCS(0), "rueidis": 4, "valkey-go": 4}[libraries[i]]
-			eventually(t, fmt.Sprintf("at most %d connections of %s", most, libraries[i]), func() bool {
-				return clients(t, s)-1 <= most // one connection asks for the number
+			expect.Eventually(t, fmt.Sprintf("at most %d connections of %s", most, libraries[i]), func() bool {
+				return admin.Connections(t, s)-1 <= most // one connection asks for the number
 			})
-			if err := lockers[i].Do(testContext(t), "last", func(context.Context) error { return nil }, longTimeout); err != nil {
+			if err := lockers[i].Do(suite.Context(t), "last", func(context.Context) error { return nil }, app.LongTimeout); err != nil {
 				t.Errorf("%s: %v", libraries[i], err)
 			}
 		}

@@ -1,4 +1,4 @@
-package integration
+package faults
 
 import (
 	"context"
@@ -10,6 +10,10 @@ import (
 	rueidisclient "github.com/redis/rueidis"
 	"github.com/valkey-io/valkey-go"
 
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/rueidis"
@@ -22,7 +26,8 @@ type hiddenRueidis struct {
 	get                  func() rueidisclient.Client
 }
 
-func (h hiddenRueidis) B() rueidisclient.Builder       { return h.get().B() }
+func (h hiddenRueidis) B() rueidisclient.Builder { return h.get().B() }
+
 func (h hiddenRueidis) Mode() rueidisclient.ClientMode { return h.get().Mode() }
 
 func (h hiddenRueidis) Do(ctx context.Context, c rueidisclient.Completed) rueidisclient.RedisResult {
@@ -32,19 +37,19 @@ func (h hiddenRueidis) Do(ctx context.Context, c rueidisclient.Completed) rueidi
 // When Sentinel replaces a hung master, rueidis and valkey-go fail the commands that wait for it with ErrClosing. The
 // driver repeats these commands on the new master, and reports a closed client only after Close.
 func TestSentinelReplacesAHungMaster(t *testing.T) {
-	needServers(t)
+	suite.NeedServers(t)
 	master, sentinel := masterWithSentinel(t)
 	addrs := []string{sentinel.Addr()}
 	connect := func() rueidisclient.Client {
-		return newRueidis(t, rueidisclient.ClientOption{
+		return app.NewRueidis(t, rueidisclient.ClientOption{
 			InitAddress: addrs, Sentinel: rueidisclient.SentinelOption{MasterSet: "mymaster"},
-			PipelineMultiplex: -1, ConnWriteTimeout: testTimeout,
+			PipelineMultiplex: -1, ConnWriteTimeout: suite.Timeout,
 		})
 	}
 	plain, hidden := connect(), connect()
-	fork := newValkey(t, valkey.ClientOption{
+	fork := app.NewValkey(t, valkey.ClientOption{
 		InitAddress: addrs, Sentinel: valkey.SentinelOption{MasterSet: "mymaster"},
-		PipelineMultiplex: -1, ConnWriteTimeout: testTimeout,
+		PipelineMultiplex: -1, ConnWriteTimeout: suite.Timeout,
 	})
 	pools := map[string]pool.Pool{
 		"rueidis":   rueidis.NewPool(plain),
@@ -52,10 +57,10 @@ func TestSentinelReplacesAHungMaster(t *testing.T) {
 		"valkey-go": valkeygo.NewPool(fork),
 	}
 	acquire := func(name string) (pool.Answer, error) {
-		return pools[name].Ask(testContext(t), pool.Request{Op: pool.Acquire, Name: name, Value: "v", Expiry: testTimeout})
+		return pools[name].Ask(suite.Context(t), pool.Request{Op: pool.Acquire, Name: name, Value: "v", Expiry: suite.Timeout})
 	}
 
-	must(t, master.Pause())
+	suite.Must(t, master.Pause())
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	for name := range pools {
@@ -65,7 +70,7 @@ func TestSentinelReplacesAHungMaster(t *testing.T) {
 			}
 		})
 	}
-	do(t, sentinel, "SENTINEL", "FAILOVER", "mymaster")
+	admin.Do(t, sentinel, "SENTINEL", "FAILOVER", "mymaster")
 	calls.Wait()
 
 	plain.Close()
@@ -81,17 +86,17 @@ func TestSentinelReplacesAHungMaster(t *testing.T) {
 // masterWithSentinel starts a master, its replica, and a Sentinel that knows both.
 func masterWithSentinel(t *testing.T) (master, sentinel *servers.Server) {
 	start := func(settings servers.Local) *servers.Server {
-		s, err := engine.StartLocalWith(oldestAndNewest[1], settings)
+		s, err := suite.Engine.StartLocalWith(suite.OldestAndNewest[1], settings)
 		if s != nil {
 			t.Cleanup(func() { s.Remove() }) // after an error, Engine.Close tries again
 		}
-		must(t, err)
+		suite.Must(t, err)
 		return s
 	}
 	master = start(servers.Local{})
-	must(t, start(servers.Local{}).Follow(master))
+	suite.Must(t, start(servers.Local{}).Follow(master))
 	sentinel = start(servers.Local{Monitor: master})
-	eventually(t, "the Sentinel lists the replica", func() bool {
+	expect.Eventually(t, "the Sentinel lists the replica", func() bool {
 		replicas, _ := redis.Values(sentinel.Do("SENTINEL", "REPLICAS", "mymaster"))
 		if len(replicas) == 0 {
 			return false

@@ -1,4 +1,4 @@
-package integration
+package faults
 
 import (
 	"strings"
@@ -6,32 +6,36 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
 // A program exits with a lock that the last server has missed. After Close, the lock outlasts one server's loss of data.
 func TestCloseSetsTheMissingKey(t *testing.T) {
-	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodesOf(t, suite.OldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		last := nodes[2]
-		do(t, last, "SET", "lock", "a key of an earlier holder")
-		rs, clients := dropinOn(t, nodes, allReplaced)
-		m := rs.NewMutex("lock", longTimeoutDropin)
-		must(t, m.Lock())
-		eventually(t, "the last server to refuse the lock", func() bool {
+		admin.Do(t, last, "SET", "lock", "a key of an earlier holder")
+		rs, clients := app.DropinOn(t, nodes, app.AllReplaced)
+		m := rs.NewMutex("lock", app.LongTimeoutDropin)
+		suite.Must(t, m.Lock())
+		expect.Eventually(t, "the last server to refuse the lock", func() bool {
 			statistics, err := last.Info("commandstats")
 			return err == nil && !strings.HasPrefix(statistics["cmdstat_set"], "calls=1,")
 		})
-		do(t, last, "DEL", "lock")
+		admin.Do(t, last, "DEL", "lock")
 
-		must(t, rs.Redlatch().Close(testContext(t)))
+		suite.Must(t, rs.Redlatch().Close(suite.Context(t)))
 		for _, client := range clients {
 			client.Close()
 		}
 		if got, err := redis.String(last.Do("GET", "lock")); got != m.Value() {
 			t.Errorf("the last server: got %q, %v, want %q", got, err, m.Value())
 		}
-		do(t, nodes[0], "FLUSHALL")
-		err := locker(t, nodes).NewMutex("lock", longTimeout).TryLock(testContext(t))
-		wantTaken(t, "TryLock", err, len(nodes))
+		admin.Do(t, nodes[0], "FLUSHALL")
+		err := app.Locker(t, nodes).NewMutex("lock", app.LongTimeout).TryLock(suite.Context(t))
+		expect.Taken(t, "TryLock", err, len(nodes))
 	})
 }

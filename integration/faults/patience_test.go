@@ -1,4 +1,4 @@
-package integration
+package faults
 
 import (
 	"context"
@@ -21,6 +21,8 @@ import (
 	"github.com/redis/rueidis/rueidiscompat"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/recipes"
 	"github.com/redlatch/redlatch/integration/servers"
 	dropin "github.com/redlatch/redlatch/redsync"
@@ -46,7 +48,7 @@ var dropinClients = map[string]func(t testing.TB, addr string) redsyncredis.Pool
 		return dropingoredis9.NewPool(goredis9At(t, addr))
 	},
 	"rueidis": func(t testing.TB, addr string) redsyncredis.Pool {
-		return dropinrueidis.NewPool(rueidiscompat.NewAdapter(rueidisOf(t, addr)))
+		return dropinrueidis.NewPool(rueidiscompat.NewAdapter(app.RueidisOf(t, addr)))
 	},
 	"redsync's redigo": func(t testing.TB, addr string) redsyncredis.Pool { return redsyncredigo.NewPool(redigoAt(t, addr)) },
 	"redsync's go-redis 9": func(t testing.TB, addr string) redsyncredis.Pool {
@@ -54,18 +56,18 @@ var dropinClients = map[string]func(t testing.TB, addr string) redsyncredis.Pool
 	},
 	"redsync's go-redis 8": func(t testing.TB, addr string) redsyncredis.Pool {
 		c := goredis8.NewClient(&goredis8.Options{Addr: addr})
-		closeAfter(t, c)
+		app.CloseAfter(t, c)
 		return redsyncgoredis8.NewPool(c)
 	},
 }
 
 func redigoAt(t testing.TB, addr string) *redis.Pool {
-	return closing(t, &redis.Pool{MaxIdle: 10, Dial: func() (redis.Conn, error) { return redis.Dial("tcp", addr) }})
+	return app.Closing(t, &redis.Pool{MaxIdle: 10, Dial: func() (redis.Conn, error) { return redis.Dial("tcp", addr) }})
 }
 
 func goredis9At(t testing.TB, addr string) *goredis9.Client {
 	c := goredis9.NewClient(&goredis9.Options{Addr: addr})
-	closeAfter(t, c)
+	app.CloseAfter(t, c)
 	return c
 }
 
@@ -75,7 +77,7 @@ type newLocker func(t testing.TB, addr string) *redlatch.Locker
 // allLockers returns a newLocker for each driver, and for each of the dropinClients. With -short, it returns only four.
 func allLockers() map[string]newLocker {
 	all := make(map[string]newLocker)
-	for name, newPool := range drivers {
+	for name, newPool := range app.Drivers {
 		all[name] = func(t testing.TB, addr string) *redlatch.Locker { return redlatch.New(newPool(t, addr)) }
 	}
 	for name, newPool := range dropinClients {
@@ -96,7 +98,7 @@ var runningCases = make(chan struct{}, 16)
 // several run at the same time. The error of a subtest is judged by unlessBusy.
 func atOnce[C any](t *testing.T, cases map[string]C, test func(t *testing.T, s *servers.Server, c C, lock string) error) {
 	t.Helper()
-	onNodesOf(t, oldestAndNewest[1:], []int{1}, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodesOf(t, suite.OldestAndNewest[1:], []int{1}, func(t *testing.T, nodes []*servers.Server) {
 		meter := newLagMeter(t, nodes[0])
 		var group sync.WaitGroup
 		for name, c := range cases {
@@ -112,22 +114,11 @@ func atOnce[C any](t *testing.T, cases map[string]C, test func(t *testing.T, s *
 	})
 }
 
-// concurrently calls f with the numbers from 0 to n-1 at the same time, and returns the errors.
-func concurrently(n int, f func(i int) error) error {
-	errs := make([]error, n)
-	var group sync.WaitGroup
-	for i := range n {
-		group.Go(func() { errs[i] = f(i) })
-	}
-	group.Wait()
-	return errors.Join(errs...)
-}
-
 // warmUp leaves each of the lockers with n idle connections through g, if its client has a connection for each command.
 func warmUp(t *testing.T, g *gateway, lock string, n int, lockers ...*redlatch.Locker) error {
 	g.stall(200 * time.Millisecond) // so that the calls overlap
-	return concurrently(n*len(lockers), func(i int) error {
-		return lockers[i%len(lockers)].Do(testContext(t), fmt.Sprint(lock, ":warm-up:", i), func(context.Context) error { return nil }, longTimeout)
+	return suite.Concurrently(n*len(lockers), func(i int) error {
+		return lockers[i%len(lockers)].Do(suite.Context(t), fmt.Sprint(lock, ":warm-up:", i), func(context.Context) error { return nil }, app.LongTimeout)
 	})
 }
 
@@ -148,9 +139,9 @@ func runCron(t *testing.T, s *servers.Server, replicas []newLocker, lock string,
 	fault(g)
 	var runs atomic.Int32
 	work := func(context.Context) error { runs.Add(1); return nil }
-	err := concurrently(len(lockers), func(i int) error { return job(t.Context(), lockers[i], work) })
+	err := suite.Concurrently(len(lockers), func(i int) error { return job(t.Context(), lockers[i], work) })
 	if err == nil { // a late replica must find the lock retained
-		err = job(t.Context(), locker(t, []*servers.Server{s}), work)
+		err = job(t.Context(), app.Locker(t, []*servers.Server{s}), work)
 	}
 	switch n := runs.Load(); {
 	case err == nil && n > 1:

@@ -1,97 +1,84 @@
-package integration
+package faults
 
 import (
 	"context"
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 )
 
-// shortContext returns a context that times out long before the node timeout of locks with mediumTimeout.
-func shortContext(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
-	t.Cleanup(cancel)
-	return ctx
-}
-
-// whilePaused pauses the only node, calls the given function, and resumes the node.
-func whilePaused(t *testing.T, s *servers.Server, call func()) {
-	t.Helper()
-	only := []*servers.Server{s}
-	all(t, only, paused.begin)
-	call()
-	all(t, only, paused.end)
-}
-
 func TestLockContextOnOneNodePaused(t *testing.T) {
-	onNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
-		l := locker(t, nodes)
+	suite.OnNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
+		l := app.Locker(t, nodes)
 		for _, connections := range []string{"new", "open"} { // the first Lock has to open a connection
-			whilePaused(t, nodes[0], func() {
-				err := l.NewMutex("lock", mediumTimeout).Lock(shortContext(t))
-				wantErrorIs(t, connections, err, context.DeadlineExceeded)
+			admin.WhilePaused(t, nodes[0], func() {
+				err := l.NewMutex("lock", app.MediumTimeout).Lock(suite.ShortContext(t))
+				expect.ErrorIs(t, connections, err, context.DeadlineExceeded)
 			})
-			nothingLeftForGood(t, nodes)
-			m := l.NewMutex("lock", mediumTimeout)
-			lock(t, m)
-			unlock(t, m)
+			expect.NothingLeftForGood(t, nodes)
+			m := l.NewMutex("lock", app.MediumTimeout)
+			app.Lock(t, m)
+			app.Unlock(t, m)
 		}
 	})
 }
 
 func TestUnlockContextOnOneNodePaused(t *testing.T) {
-	onNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", mediumTimeout)
-		lock(t, m)
-		whilePaused(t, nodes[0], func() {
-			wantErrorIs(t, "Unlock", m.Unlock(shortContext(t)), context.DeadlineExceeded, redlatch.ErrNotReleased)
+	suite.OnNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
+		m := app.Locker(t, nodes).NewMutex("lock", app.MediumTimeout)
+		app.Lock(t, m)
+		admin.WhilePaused(t, nodes[0], func() {
+			expect.ErrorIs(t, "Unlock", m.Unlock(suite.ShortContext(t)), context.DeadlineExceeded, redlatch.ErrNotReleased)
 		})
-		nothingLeftForGood(t, nodes)
+		expect.NothingLeftForGood(t, nodes)
 	})
 }
 
 func TestExtendContextOnOneNodePaused(t *testing.T) {
-	onNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", mediumTimeout)
-		lock(t, m)
+	suite.OnNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
+		m := app.Locker(t, nodes).NewMutex("lock", app.MediumTimeout)
+		app.Lock(t, m)
 		until := m.Until()
-		whilePaused(t, nodes[0], func() {
-			wantErrorIs(t, "Extend", m.Extend(shortContext(t)), context.DeadlineExceeded)
+		admin.WhilePaused(t, nodes[0], func() {
+			expect.ErrorIs(t, "Extend", m.Extend(suite.ShortContext(t)), context.DeadlineExceeded)
 		})
 		if !m.Until().Equal(until) {
 			t.Error("a failed Extend has changed Until")
 		}
-		extend(t, m)
-		unlock(t, m)
-		nothingLeft(t, nodes)
+		app.Extend(t, m)
+		app.Unlock(t, m)
+		expect.NothingLeft(t, nodes)
 	})
 }
 
 // Calls return after the node timeout even if their context is not cancelled.
 func TestCallsOnOneNodePaused(t *testing.T) {
-	onNodesOf(t, oldestAndNewest, []int{1}, func(t *testing.T, nodes []*servers.Server) {
-		l := locker(t, nodes)
-		holder := l.NewMutex("held", shortTimeout)
-		lock(t, holder)
-		whilePaused(t, nodes[0], func() {
-			wantNoAnswer(t, "Lock", l.NewMutex("lock", shortTimeout, locktest.WithTries(2)).Lock(t.Context()), redlatch.ErrNoQuorum)
+	suite.OnNodesOf(t, suite.OldestAndNewest, []int{1}, func(t *testing.T, nodes []*servers.Server) {
+		l := app.Locker(t, nodes)
+		holder := l.NewMutex("held", app.ShortTimeout)
+		app.Lock(t, holder)
+		admin.WhilePaused(t, nodes[0], func() {
+			wantNoAnswer(t, "Lock", l.NewMutex("lock", app.ShortTimeout, locktest.WithTries(2)).Lock(t.Context()), redlatch.ErrNoQuorum)
 			wantNoAnswer(t, "Valid", locktest.Valid(holder), redlatch.ErrNoQuorum)
 			wantNoAnswer(t, "Extend", holder.Extend(t.Context()), redlatch.ErrNoQuorum)
 			wantNoAnswer(t, "Unlock", holder.Unlock(t.Context()), redlatch.ErrNotReleased)
 		})
-		nothingLeftForGood(t, nodes)
+		expect.NothingLeftForGood(t, nodes)
 	})
 }
 
 // wantNoAnswer checks that err matches the target. It also checks that err reports pool.ErrNoAnswer for the only node.
 func wantNoAnswer(t *testing.T, call string, err, target error) {
 	t.Helper()
-	wantErrorIs(t, call, err, target)
+	expect.ErrorIs(t, call, err, target)
 	var failure *redlatch.NodeError
 	if !errors.As(err, &failure) || failure.Node != 0 || !errors.Is(failure, pool.ErrNoAnswer) {
 		t.Errorf("%s: got %v, want an error because node #0 has not answered", call, err)
@@ -102,67 +89,67 @@ func wantNoAnswer(t *testing.T, call string, err, target error) {
 // have granted the lock, another client has the lock on one node, and the remaining nodes hang. Lock deletes its own
 // keys, and does not change the key of the other client.
 func TestLockCancelledWithMinorityPaused(t *testing.T) {
-	onNodes(t, unlessShort(threeAndFive, 3), func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodes(t, suite.UnlessShort(suite.ThreeAndFive, 3), func(t *testing.T, nodes []*servers.Server) {
 		few := len(nodes) / 2
 		free, taken, hung := nodes[:few], nodes[few], nodes[few+1:]
-		do(t, taken, "SET", "lock", "another's")
-		all(t, hung, paused.begin)
+		admin.Do(t, taken, "SET", "lock", "another's")
+		admin.All(t, hung, admin.Paused.Begin)
 
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan error, 1)
-		go func() { done <- locker(t, nodes).NewMutex("lock", longTimeout).Lock(ctx) }()
-		eventually(t, "the key on the nodes where the lock was free", func() bool { return keys(free...) == few })
+		go func() { done <- app.Locker(t, nodes).NewMutex("lock", app.LongTimeout).Lock(ctx) }()
+		expect.Eventually(t, "the key on the nodes where the lock was free", func() bool { return admin.KeyCount(free...) == few })
 		cancel()
-		wantErrorIs(t, "Lock", <-done, context.Canceled)
-		nothingLeftForGood(t, free)
+		expect.ErrorIs(t, "Lock", <-done, context.Canceled)
+		expect.NothingLeftForGood(t, free)
 
-		all(t, hung, paused.end)
-		nothingLeftForGood(t, append(hung, free...))
-		held(t, []*servers.Server{taken}, "lock", "another's")
+		admin.All(t, hung, admin.Paused.End)
+		expect.NothingLeftForGood(t, append(hung, free...))
+		expect.Held(t, []*servers.Server{taken}, "lock", "another's")
 	})
 }
 
 // TryLock fails while a node hangs, because another client has the lock on a majority of the nodes. TryLock deletes its
 // own keys, and does not change the keys of the other client.
 func TestLockRefusedWithMinorityPaused(t *testing.T) {
-	onNodes(t, []int{5}, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodes(t, []int{5}, func(t *testing.T, nodes []*servers.Server) {
 		free, taken, hung := nodes[:1], nodes[1:4], nodes[4:]
-		all(t, taken, command("SET", "lock", "another's"))
-		all(t, hung, paused.begin)
-		wantTaken(t, "TryLock", locker(t, nodes).NewMutex("lock", longTimeout).TryLock(testContext(t)), len(nodes))
-		nothingLeft(t, free)
-		all(t, hung, paused.end)
-		nothingLeftForGood(t, append(hung, free...))
-		held(t, taken, "lock", "another's")
+		admin.All(t, taken, admin.Command("SET", "lock", "another's"))
+		admin.All(t, hung, admin.Paused.Begin)
+		expect.Taken(t, "TryLock", app.Locker(t, nodes).NewMutex("lock", app.LongTimeout).TryLock(suite.Context(t)), len(nodes))
+		expect.NothingLeft(t, free)
+		admin.All(t, hung, admin.Paused.End)
+		expect.NothingLeftForGood(t, append(hung, free...))
+		expect.Held(t, taken, "lock", "another's")
 	})
 }
 
 // Lock keeps trying while the only node is down, and acquires the lock after the node has restarted.
 func TestLockWaitsForOneNodeKilled(t *testing.T) {
-	onNodesOf(t, oldestAndNewest, []int{1}, func(t *testing.T, nodes []*servers.Server) {
-		all(t, nodes, killed.begin)
-		hook, waits := waitingHook()
-		m := locker(t, nodes).NewMutex("lock", longTimeout, hook)
+	suite.OnNodesOf(t, suite.OldestAndNewest, []int{1}, func(t *testing.T, nodes []*servers.Server) {
+		admin.All(t, nodes, admin.Killed.Begin)
+		hook, waits := app.WaitingHook()
+		m := app.Locker(t, nodes).NewMutex("lock", app.LongTimeout, hook)
 		done := make(chan error, 1)
-		go func() { done <- m.Lock(testContext(t)) }()
-		wantErrorIs(t, "Waiting", <-waits, redlatch.ErrNoQuorum)
-		all(t, nodes, killed.end)
+		go func() { done <- m.Lock(suite.Context(t)) }()
+		expect.ErrorIs(t, "Waiting", <-waits, redlatch.ErrNoQuorum)
+		admin.All(t, nodes, admin.Killed.End)
 		if err := <-done; err != nil {
 			t.Fatalf("Lock: %v", err)
 		}
-		unlock(t, m)
-		nothingLeftForGood(t, nodes)
+		app.Unlock(t, m)
+		expect.NothingLeftForGood(t, nodes)
 	})
 }
 
 // The only node has lost its data. All calls of the holder fail, and none of these calls sets the key again.
 func TestOneNodeRestartedWithoutData(t *testing.T) {
-	onNodesOf(t, oldestAndNewest, []int{1}, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", longTimeout)
-		lock(t, m)
-		all(t, nodes, restarted.begin)
-		wantLost(t, m)
-		if n := keys(nodes...); n != 0 {
+	suite.OnNodesOf(t, suite.OldestAndNewest, []int{1}, func(t *testing.T, nodes []*servers.Server) {
+		m := app.Locker(t, nodes).NewMutex("lock", app.LongTimeout)
+		app.Lock(t, m)
+		admin.All(t, nodes, admin.Restarted.Begin)
+		expect.Lost(t, m)
+		if n := admin.KeyCount(nodes...); n != 0 {
 			t.Errorf("got %d keys, want none", n)
 		}
 	})

@@ -1,4 +1,4 @@
-package integration
+package faults
 
 import (
 	"errors"
@@ -14,6 +14,8 @@ import (
 	"github.com/valkey-io/valkey-go"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/pool/goredis"
 	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/pool/rueidis"
@@ -26,9 +28,9 @@ import (
 func TestTooManyRedirectionsAreTemporary(t *testing.T) {
 	addrs := []string{redirectingServer(t)}
 	nine := oneServerCluster(addrs[0])
-	closeAfter(t, nine)
-	r := newRueidis(t, rueidisclient.ClientOption{InitAddress: addrs, ClusterOption: rueidisclient.ClusterOption{MaxMovedRedirections: 1}})
-	v := newValkey(t, valkey.ClientOption{InitAddress: addrs, ClusterOption: valkey.ClusterOption{MaxMovedRedirections: 1}})
+	app.CloseAfter(t, nine)
+	r := app.NewRueidis(t, rueidisclient.ClientOption{InitAddress: addrs, ClusterOption: rueidisclient.ClusterOption{MaxMovedRedirections: 1}})
+	v := app.NewValkey(t, valkey.ClientOption{InitAddress: addrs, ClusterOption: valkey.ClusterOption{MaxMovedRedirections: 1}})
 	for name, l := range map[string]*redlatch.Locker{
 		"go-redis":                   redlatch.New(goredis.NewPool(nine)),
 		"rueidis":                    redlatch.New(rueidis.NewPool(r)),
@@ -36,7 +38,7 @@ func TestTooManyRedirectionsAreTemporary(t *testing.T) {
 		"redsync's pool of go-redis": redsync.New(original9.NewPool(nine)).Redlatch(),
 		"redsync's pool of rueidis":  redsync.New(originalrueidis.NewPool(rueidiscompat.NewAdapter(r))).Redlatch(),
 	} {
-		err := l.NewMutex("job", longTimeout).TryLock(testContext(t))
+		err := l.NewMutex("job", app.LongTimeout).TryLock(suite.Context(t))
 		if !strings.Contains(fmt.Sprint(err), "MOVED") || errors.Is(err, redlatch.ErrConfig) {
 			t.Errorf("%s: got %v, want MOVED without ErrConfig", name, err)
 		}
@@ -47,7 +49,7 @@ func TestTooManyRedirectionsAreTemporary(t *testing.T) {
 func redirectingServer(t *testing.T) string {
 	s := pooltest.NewServer(t)
 	host, port, err := net.SplitHostPort(s.Addr())
-	must(t, err)
+	suite.Must(t, err)
 	s.Answer("CLUSTER", fmt.Sprintf("*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n+%s\r\n:%s", host, port))
 	for _, command := range []string{"SET", "EVALSHA"} {
 		s.Answer(command, "-MOVED 1 "+s.Addr())

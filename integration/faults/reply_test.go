@@ -1,4 +1,4 @@
-package integration
+package faults
 
 import (
 	"errors"
@@ -8,6 +8,10 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/pooltest"
@@ -25,7 +29,7 @@ type lossyPool struct {
 // client receives no reply. The method first waits until all earlier replies have arrived.
 func (l *lossyPool) lose(t *testing.T) {
 	t.Helper()
-	eventually(t, "one connection, which is idle", func() bool {
+	expect.Eventually(t, "one connection, which is idle", func() bool {
 		return l.pool.ActiveCount() == 1 && l.pool.IdleCount() == 1
 	})
 	l.proxy.DropReplies(true)
@@ -44,28 +48,28 @@ func (l *lossyPool) dial() (redis.Conn, error) {
 func lossyLocker(t *testing.T, nodes []*servers.Server) (*redlatch.Locker, *lossyPool) {
 	t.Helper()
 	link := &lossyPool{proxy: pooltest.NewProxy(t, nodes[0].Addr())}
-	link.pool = closing(t, &redis.Pool{MaxIdle: 1, Dial: link.dial})
-	pools := append([]pool.Pool{redigo.NewPool(link.pool)}, pools(t, nodes[1:])...)
+	link.pool = app.Closing(t, &redis.Pool{MaxIdle: 1, Dial: link.dial})
+	pools := append([]pool.Pool{redigo.NewPool(link.pool)}, app.Pools(t, nodes[1:])...)
 	return redlatch.New(pools...), link
 }
 
 // A connection breaks after the server has executed a command, and before the reply arrives. The call still succeeds,
 // because the client repeats the command on another connection.
 func TestReplyLost(t *testing.T) {
-	onNodesOf(t, oldestAndNewest, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodesOf(t, suite.OldestAndNewest, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		l, link := lossyLocker(t, nodes)
-		m := l.NewMutex("lock", longTimeout)
-		lockOnAll(t, m, nodes)
-		extend(t, m)
-		unlock(t, m)
+		m := l.NewMutex("lock", app.LongTimeout)
+		app.LockOnAll(t, m, nodes)
+		app.Extend(t, m)
+		app.Unlock(t, m)
 		for range 10 {
 			link.lose(t)
-			lockOnAll(t, m, nodes)
+			app.LockOnAll(t, m, nodes)
 			link.lose(t)
-			extend(t, m)
+			app.Extend(t, m)
 			link.lose(t)
-			unlock(t, m)
-			nothingLeftForGood(t, nodes)
+			app.Unlock(t, m)
+			expect.NothingLeftForGood(t, nodes)
 		}
 	})
 }
@@ -73,76 +77,76 @@ func TestReplyLost(t *testing.T) {
 // A node grants the lock, but its reply is lost, and the client cannot connect to the node for a while. When the client
 // can connect again, it releases the lock on the node.
 func TestLockWithReplyLostAndThenUnreachable(t *testing.T) {
-	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodes(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		l, link := lossyLocker(t, nodes)
-		warm := l.NewMutex("lock", longTimeout)
-		must(t, warm.TryLock(t.Context())) // makes the servers load the script
-		held(t, nodes, "lock", warm.Value())
-		unlock(t, warm)
-		nothingLeft(t, nodes)
+		warm := l.NewMutex("lock", app.LongTimeout)
+		suite.Must(t, warm.TryLock(t.Context())) // makes the servers load the script
+		expect.Held(t, nodes, "lock", warm.Value())
+		app.Unlock(t, warm)
+		expect.NothingLeft(t, nodes)
 
 		// Another client has the lock on the other nodes, so TryLock fails regardless of the number of nodes.
 		for _, s := range nodes[1:] {
-			do(t, s, "SET", "lock", "another's")
+			admin.Do(t, s, "SET", "lock", "another's")
 		}
 		link.lose(t)
 		link.unreachable.Store(true)
-		err := l.NewMutex("lock", longTimeout).TryLock(t.Context())
+		err := l.NewMutex("lock", app.LongTimeout).TryLock(t.Context())
 		// The error depends on which nodes answer first.
 		taken := len(nodes) > 1 && errors.Is(err, redlatch.ErrTaken)
 		if !taken && !errors.Is(err, redlatch.ErrNoQuorum) {
 			t.Errorf("got %v, want ErrNoQuorum, or ErrTaken if there are several nodes", err)
 		}
-		eventually(t, "the key on the node whose reply was lost", func() bool { return keys(nodes[0]) == 1 })
+		expect.Eventually(t, "the key on the node whose reply was lost", func() bool { return admin.KeyCount(nodes[0]) == 1 })
 
 		link.unreachable.Store(false)
-		nothingLeftForGood(t, nodes[:1])
+		expect.NothingLeftForGood(t, nodes[:1])
 	})
 }
 
 // Lock succeeds because a majority of the nodes confirms it. The first node has also granted the lock, but its reply is
 // lost, and the client cannot connect to this node for a while. Unlock nevertheless deletes the key on the first node.
 func TestUnlockAfterReplyLostAndThenUnreachable(t *testing.T) {
-	onNodes(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodes(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		l, link := lossyLocker(t, nodes)
-		m := l.NewMutex("lock", longTimeout)
-		lockOnAll(t, m, nodes)
-		unlock(t, m)
-		nothingLeft(t, nodes)
+		m := l.NewMutex("lock", app.LongTimeout)
+		app.LockOnAll(t, m, nodes)
+		app.Unlock(t, m)
+		expect.NothingLeft(t, nodes)
 
 		link.lose(t)
 		link.unreachable.Store(true)
-		lock(t, m)
-		eventually(t, "the key on the node whose reply was lost", func() bool { return keys(nodes[0]) == 1 })
-		unlock(t, m)
+		app.Lock(t, m)
+		expect.Eventually(t, "the key on the node whose reply was lost", func() bool { return admin.KeyCount(nodes[0]) == 1 })
+		app.Unlock(t, m)
 
 		link.unreachable.Store(false)
-		nothingLeftForGood(t, nodes)
+		expect.NothingLeftForGood(t, nodes)
 	})
 }
 
 // A node rejects all commands for a while. Servers do this while they run a long script or load their data. When the
 // node accepts commands again, the client releases the lock on that node, as it already has on the others.
 func TestUnlockWithOneNodeBusy(t *testing.T) {
-	onNodes(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", longTimeout)
-		lockOnAll(t, m, nodes)
-		whileBusy(t, nodes[0], func() { unlock(t, m) })
-		nothingLeftForGood(t, nodes)
+	suite.OnNodes(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+		m := app.Locker(t, nodes).NewMutex("lock", app.LongTimeout)
+		app.LockOnAll(t, m, nodes)
+		whileBusy(t, nodes[0], func() { app.Unlock(t, m) })
+		expect.NothingLeftForGood(t, nodes)
 	})
 }
 
 // The only node rejects all commands for a while. The error of Unlock contains the server's message.
 func TestUnlockOnOneNodeBusy(t *testing.T) {
-	onNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", longTimeout)
-		lock(t, m)
+	suite.OnNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
+		m := app.Locker(t, nodes).NewMutex("lock", app.LongTimeout)
+		app.Lock(t, m)
 		whileBusy(t, nodes[0], func() {
 			err := m.Unlock(t.Context())
-			wantErrorIs(t, "Unlock", err, redlatch.ErrNotReleased)
+			expect.ErrorIs(t, "Unlock", err, redlatch.ErrNotReleased)
 			wantNodeErrors(t, "Unlock", err, 1)
 		})
-		nothingLeft(t, nodes)
+		expect.NothingLeft(t, nodes)
 	})
 }
 
@@ -150,18 +154,18 @@ func TestUnlockOnOneNodeBusy(t *testing.T) {
 // stops the script.
 func whileBusy(t *testing.T, s *servers.Server, call func()) {
 	t.Helper()
-	do(t, s, "CONFIG", "SET", "lua-time-limit", "10")
+	admin.Do(t, s, "CONFIG", "SET", "lua-time-limit", "10")
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		s.Do("EVAL", "while true do end", 0) // returns after SCRIPT KILL, or when the connection times out
 	}()
-	eventually(t, "the server rejects commands", func() bool {
+	expect.Eventually(t, "the server rejects commands", func() bool {
 		var refusal redis.Error
 		_, err := s.Do("GET", "lock")
 		return errors.As(err, &refusal)
 	})
 	call()
-	do(t, s, "SCRIPT", "KILL")
+	admin.Do(t, s, "SCRIPT", "KILL")
 	<-done
 }

@@ -1,4 +1,4 @@
-package integration
+package faults
 
 import (
 	"testing"
@@ -7,6 +7,10 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
@@ -17,7 +21,7 @@ func withSlowNode(t *testing.T, nodes []*servers.Server) (l *redlatch.Locker, aw
 	t.Helper()
 	last := len(nodes) - 1
 	connecting := make(chan struct{}, 100) // so large that sending never blocks
-	slow := closing(t, &redis.Pool{
+	slow := app.Closing(t, &redis.Pool{
 		MaxIdle: 10,
 		Dial: func() (redis.Conn, error) {
 			connecting <- struct{}{}
@@ -25,7 +29,7 @@ func withSlowNode(t *testing.T, nodes []*servers.Server) (l *redlatch.Locker, aw
 			return redis.Dial("tcp", nodes[last].Addr())
 		},
 	})
-	l = redlatch.New(append(pools(t, nodes[:last]), redigo.NewPool(slow))...)
+	l = redlatch.New(append(app.Pools(t, nodes[:last]), redigo.NewPool(slow))...)
 	return l, func() {
 		<-connecting
 		time.Sleep(100 * time.Millisecond) // lets the dial stay pending for a while before the test continues
@@ -35,39 +39,39 @@ func withSlowNode(t *testing.T, nodes []*servers.Server) (l *redlatch.Locker, aw
 // One of three nodes is slow, and another client has the lock on a second node. TryLock succeeds, because the slow node
 // grants the lock before the node timeout has passed.
 func TestLockByTheVoteOfOneSlowNode(t *testing.T) {
-	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodesOf(t, suite.OldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		l, awaitDial := withSlowNode(t, nodes)
-		do(t, nodes[1], "SET", "lock", "another's")
-		quick := l.NewMutex("another lock", longTimeout)
-		lock(t, quick)
+		admin.Do(t, nodes[1], "SET", "lock", "another's")
+		quick := l.NewMutex("another lock", app.LongTimeout)
+		app.Lock(t, quick)
 		awaitDial()
-		m := l.NewMutex("lock", longTimeout)
-		if err := m.TryLock(testContext(t)); err != nil {
+		m := l.NewMutex("lock", app.LongTimeout)
+		if err := m.TryLock(suite.Context(t)); err != nil {
 			t.Errorf("TryLock: %v", err)
 		}
-		unlock(t, quick)
-		if err := m.Unlock(testContext(t)); err != nil {
+		app.Unlock(t, quick)
+		if err := m.Unlock(suite.Context(t)); err != nil {
 			t.Errorf("Unlock: %v", err)
 		}
-		do(t, nodes[1], "DEL", "lock")
-		nothingLeftForGood(t, nodes)
+		admin.Do(t, nodes[1], "DEL", "lock")
+		expect.NothingLeftForGood(t, nodes)
 	})
 }
 
 // One of three nodes is slow, and a second node has lost the key. Extend succeeds, because the slow node extends the
 // lock before the node timeout has passed.
 func TestExtendByTheVoteOfOneSlowNode(t *testing.T) {
-	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodesOf(t, suite.OldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		l, awaitDial := withSlowNode(t, nodes)
-		m := l.NewMutex("lock", longTimeout)
-		lock(t, m)
+		m := l.NewMutex("lock", app.LongTimeout)
+		app.Lock(t, m)
 		awaitDial()
-		held(t, nodes[:2], "lock", m.Value())
-		do(t, nodes[1], "DEL", "lock")
-		if err := m.Extend(testContext(t)); err != nil {
+		expect.Held(t, nodes[:2], "lock", m.Value())
+		admin.Do(t, nodes[1], "DEL", "lock")
+		if err := m.Extend(suite.Context(t)); err != nil {
 			t.Errorf("Extend: %v", err)
 		}
-		unlock(t, m)
-		nothingLeftForGood(t, nodes)
+		app.Unlock(t, m)
+		expect.NothingLeftForGood(t, nodes)
 	})
 }

@@ -1,4 +1,4 @@
-package integration
+package faults
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/soak"
 )
 
@@ -33,7 +34,7 @@ const (
 // servers runs. If the environment variable SOAK_FOR contains a duration, the test starts new rounds until this duration
 // has passed. SOAK_SEED sets the seed of the first round.
 func TestSoak(t *testing.T) {
-	needServers(t)
+	suite.NeedServers(t)
 	c := &campaign{length: briefLength}
 	first := 3 * rand.Uint64N(1<<20) // a multiple of 3, so that three rounds use one image
 	rounds := 3
@@ -79,14 +80,14 @@ type campaign struct {
 // round runs the round with the given seed, and reports whether it has succeeded.
 func (c *campaign) round(t *testing.T, seed uint64) bool {
 	n := []int{1, 3, 5}[seed%3]
-	image := images[seed/3%uint64(len(images))]
-	name := fmt.Sprintf("seed %d: %d of %s", seed, n, short(image))
+	image := suite.Images[seed/3%uint64(len(suite.Images))]
+	name := fmt.Sprintf("seed %d: %d of %s", seed, n, suite.ShortName(image))
 	return t.Run(name, func(t *testing.T) {
 		stats, err := soak.Run(t, soak.Round{
 			Seed:        seed,
-			Nodes:       engine.Lease(t, image).NodesAndDurable(t, n),
+			Nodes:       suite.Engine.Lease(t, image).NodesAndDurable(t, n),
 			Length:      c.length,
-			Environment: roleVariable + "=soaker",
+			Environment: suite.RoleVariable + "=soaker",
 			Progress:    func(now func() soak.Stats) { c.begin(name, now) },
 		})
 		c.end(stats)

@@ -1,4 +1,4 @@
-package integration
+package faults
 
 import (
 	"context"
@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
@@ -26,7 +29,7 @@ type rivalry struct {
 func newRivalry(t *testing.T, l *redlatch.Locker, name string, expiry time.Duration, protection ...redlatch.Option) *rivalry {
 	t.Helper()
 	first, err := l.Hold(t.Context(), name, redlatch.WithExpiry(expiry))
-	must(t, err)
+	suite.Must(t, err)
 	options := append([]redlatch.Option{redlatch.WithExpiry(expiry)}, protection...)
 	return &rivalry{name: name, options: options, first: first, result: make(chan error, 1)}
 }
@@ -49,7 +52,7 @@ func (r *rivalry) contend(t *testing.T, l *redlatch.Locker) {
 		return nil
 	}
 	go func() {
-		ctx, cancel := context.WithTimeout(t.Context(), 3*testTimeout)
+		ctx, cancel := context.WithTimeout(t.Context(), 3*suite.Timeout)
 		defer cancel()
 		r.result <- l.Lead(ctx, r.name, work, r.options...)
 	}()
@@ -66,7 +69,7 @@ func (r *rivalry) judge(t *testing.T) {
 // abandoningLocker closes l when the test ends, without waiting for pending releases.
 func abandoningLocker(t *testing.T, l *redlatch.Locker) *redlatch.Locker {
 	t.Cleanup(func() {
-		ctx, _ := cancelledContext()
+		ctx, _ := suite.CancelledContext()
 		l.Close(ctx)
 	})
 	return l
@@ -74,20 +77,20 @@ func abandoningLocker(t *testing.T, l *redlatch.Locker) *redlatch.Locker {
 
 // The start delay prevents a second holder after FLUSHDB, even if the Redis user may run neither INFO nor TIME.
 func TestStartDelayWithoutInfoAndTime(t *testing.T) {
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		const expiry, delay = 3 * time.Second, 5 * time.Second
 		s := g.Nodes(t, 1)[0]
-		setUserInGuide(t, s)
-		setUser(t, s, "locks", "-info", "-time")
-		seconds := poolsOfUser(t, []string{s.Addr()}, "")
+		admin.SetUserInGuide(t, s)
+		admin.SetUser(t, s, "locks", "-info", "-time")
+		seconds := app.PoolsOfUser(t, []string{s.Addr()}, "")
 		rivalries := make(map[*rivalry]*redlatch.Locker)
-		for driver, p := range poolsOfUser(t, []string{s.Addr()}, "") {
+		for driver, p := range app.PoolsOfUser(t, []string{s.Addr()}, "") {
 			first := abandoningLocker(t, redlatch.New(p))
 			second := abandoningLocker(t, redlatch.New(seconds[driver]))
 			rivalries[unprotectedRivalry(t, first, "nightly-unprotected, "+driver)] = second
 			rivalries[newRivalry(t, first, "nightly-delay, "+driver, expiry, redlatch.WithStartDelay(delay))] = second
 		}
-		do(t, s, "FLUSHDB")
+		admin.Do(t, s, "FLUSHDB")
 		for r, second := range rivalries {
 			r.contend(t, second)
 		}

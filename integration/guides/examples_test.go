@@ -1,4 +1,4 @@
-package integration
+package guides
 
 import (
 	"os"
@@ -14,8 +14,8 @@ func examples(t *testing.T) []guide {
 	t.Helper()
 	all := guides(t)
 	for _, pattern := range []string{
-		"../doc.go", "../*/doc.go", "../example*.go", "../*/example*.go", "../*/*/example*.go",
-		"recipes/*.go", "recipes/*/*.go", "metrics/*.go",
+		"../../doc.go", "../../*/doc.go", "../../example*.go", "../../*/example*.go", "../../*/*/example*.go",
+		"../recipes/*.go", "../recipes/*/*.go", "../metrics/*.go",
 	} {
 		paths, err := filepath.Glob(pattern)
 		if err != nil || paths == nil {

@@ -1,4 +1,4 @@
-package integration
+package guides
 
 import (
 	"context"
@@ -18,8 +18,11 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/check"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/pool/redigo"
 )
 
 // A guide is a page of the documentation.
@@ -29,7 +32,7 @@ type guide struct{ path, text string }
 func guides(t *testing.T) []guide {
 	t.Helper()
 	var all []guide
-	for _, pattern := range []string{"../*.md", "../docs/*.md", "../docs/*/*.md"} {
+	for _, pattern := range []string{"../../*.md", "../../docs/*.md", "../../docs/*/*.md"} {
 		paths, err := filepath.Glob(pattern)
 		if err != nil {
 			t.Fatal(err)
@@ -66,7 +69,7 @@ func TestCodeInGuides(t *testing.T) {
 				t.Errorf("%s shows code without a comment that names its source:\n%s", g.path, code)
 				continue
 			}
-			want, err := codeOf(filepath.Join("..", source[3]), source[2], source[1] != "")
+			want, err := codeOf(filepath.Join("../..", source[3]), source[2], source[1] != "")
 			if err != nil {
 				t.Errorf("%s: %v", g.path, err)
 			} else if code != want {
@@ -187,7 +190,7 @@ func testNames(t *testing.T) map[string]bool {
 	t.Helper()
 	function := regexp.MustCompile(`(?m)^func (Test\w+)\(`)
 	names := make(map[string]bool)
-	err := filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
+	err := filepath.WalkDir("../..", func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, "_test.go") {
 			return err
 		}
@@ -220,60 +223,29 @@ func anchors(text string) string {
 	return all.String()
 }
 
-// rulesInGuide returns the two ACL rules in docs/operating.md. Each rule is returned as the words after the user
-// name. Users need the second rule if they use several servers or the restart guard.
-func rulesInGuide(t *testing.T) [][]any {
-	text, err := os.ReadFile("../docs/operating.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var rules [][]any
-	for _, rule := range regexp.MustCompile("(?m)^ACL SETUSER locks (.*)$").FindAllStringSubmatch(string(text), -1) {
-		var args []any
-		for _, word := range strings.Fields(rule[1]) {
-			args = append(args, word)
-		}
-		rules = append(rules, args)
-	}
-	if len(rules) != 2 {
-		t.Fatalf("docs/operating.md has %d rules, want 2", len(rules))
-	}
-	return rules
-}
-
-// userLocker returns a Locker that connects to s as the given user.
-func userLocker(t *testing.T, s *servers.Server, user string) *redlatch.Locker {
-	return redlatch.New(redigo.NewPool(closing(t, &redis.Pool{
-		MaxIdle: 10,
-		Dial: func() (redis.Conn, error) {
-			return redis.Dial("tcp", s.Addr(), redis.DialUsername(user), redis.DialPassword("password"))
-		},
-	})))
-}
-
 // With the first ACL rule in docs/operating.md, a tenant cannot use or change the locks of another tenant.
 func TestTenantsInGuide(t *testing.T) {
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
 		for _, tenant := range []string{"a", "b"} {
 			var args []any
-			for _, word := range rulesInGuide(t)[0] {
+			for _, word := range admin.RulesInGuide(t)[0] {
 				word = strings.ReplaceAll(word.(string), "nightly-", tenant+"-")
 				args = append(args, word)
 			}
-			setUser(t, s, tenant, args...)
+			admin.SetUser(t, s, tenant, args...)
 		}
-		a, b := userLocker(t, s, "a"), userLocker(t, s, "b")
-		held := a.NewMutex("a-report", longTimeout, redlatch.WithFence())
-		lock(t, held)
+		a, b := app.UserLocker(t, s, "a"), app.UserLocker(t, s, "b")
+		held := a.NewMutex("a-report", app.LongTimeout, redlatch.WithFence())
+		app.Lock(t, held)
 		waits := make(chan error, 1)
 		go func() {
-			waits <- a.Do(testContext(t), "a-report", func(context.Context) error { return nil }, longTimeout)
+			waits <- a.Do(suite.Context(t), "a-report", func(context.Context) error { return nil }, app.LongTimeout)
 		}()
 		queue, counter := "a-report:redlatch:{a-report}:queue", "a-report:redlatch:{a-report}:fence"
-		eventually(t, "a client waits", func() bool { return do(t, s, "ZCARD", queue) == int64(1) })
+		expect.Eventually(t, "a client waits", func() bool { return admin.Do(t, s, "ZCARD", queue) == int64(1) })
 
-		if err := b.NewMutex("a-report", longTimeout).TryLock(t.Context()); !errors.Is(err, redlatch.ErrConfig) {
+		if err := b.NewMutex("a-report", app.LongTimeout).TryLock(t.Context()); !errors.Is(err, redlatch.ErrConfig) {
 			t.Errorf("TryLock by the other tenant: got %v, want ErrConfig", err)
 		}
 		conn, err := redis.Dial("tcp", s.Addr(), redis.DialUsername("b"), redis.DialPassword("password"))
@@ -290,8 +262,8 @@ func TestTenantsInGuide(t *testing.T) {
 				t.Errorf("the other tenant sends %v: got %v, %v, want NOPERM", command, reply, err)
 			}
 		}
-		lock(t, b.NewMutex("b-report", longTimeout, redlatch.WithFence()))
-		unlock(t, held)
+		app.Lock(t, b.NewMutex("b-report", app.LongTimeout, redlatch.WithFence()))
+		app.Unlock(t, held)
 		if err := <-waits; err != nil {
 			t.Error(err)
 		}
@@ -300,12 +272,12 @@ func TestTenantsInGuide(t *testing.T) {
 
 // A user with the permissions in docs/operating.md can use all features of locks.
 func TestUserInGuide(t *testing.T) {
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
-		do(t, s, "ACL", "LOG", "RESET")
-		setUserInGuide(t, s)
-		l := userLocker(t, s, "locks")
-		report := l.With(longTimeout).Check(t.Context(), "nightly-*")
+		admin.Do(t, s, "ACL", "LOG", "RESET")
+		admin.SetUserInGuide(t, s)
+		l := app.UserLocker(t, s, "locks")
+		report := l.With(app.LongTimeout).Check(t.Context(), "nightly-*")
 		for what, ability := range map[string]check.Ability{
 			"locks": report.Nodes[0].Locks, "wait queue": report.Nodes[0].Queue, "notifications": report.Nodes[0].Notifications,
 			"fences": report.Nodes[0].Fences, "the guard": report.Nodes[0].Guard,
@@ -314,18 +286,20 @@ func TestUserInGuide(t *testing.T) {
 				t.Errorf("%s: %v", what, ability)
 			}
 		}
-		first, second := l.NewMutex("nightly-report", longTimeout, redlatch.WithFence()), l.NewMutex("nightly-report", longTimeout)
-		lock(t, first)
+		first, second := l.NewMutex("nightly-report", app.LongTimeout, redlatch.WithFence()), l.NewMutex("nightly-report", app.LongTimeout)
+		app.Lock(t, first)
 		done := make(chan error, 1)
-		go func() { done <- second.Lock(testContext(t)) }()
-		eventually(t, "the second client waits", func() bool { return do(t, s, "ZCARD", "nightly-report:redlatch:{nightly-report}:queue") == int64(1) })
-		extend(t, first)
-		unlock(t, first)
+		go func() { done <- second.Lock(suite.Context(t)) }()
+		expect.Eventually(t, "the second client waits", func() bool {
+			return admin.Do(t, s, "ZCARD", "nightly-report:redlatch:{nightly-report}:queue") == int64(1)
+		})
+		app.Extend(t, first)
+		app.Unlock(t, first)
 		if err := <-done; err != nil {
 			t.Fatal(err)
 		}
-		unlock(t, second)
-		for _, entry := range do(t, s, "ACL", "LOG").([]any) {
+		app.Unlock(t, second)
+		for _, entry := range admin.Do(t, s, "ACL", "LOG").([]any) {
 			refused, err := redis.StringMap(entry.([]any)[2:10], nil) // the other fields are not all strings
 			if s.Redis60() && refused["object"] == "{nightly-report}:redlatch-fence" {
 				continue // this version cannot tell a script in advance that the optional counter of 0.1.0 is denied

@@ -1,4 +1,4 @@
-package integration
+package guides
 
 import (
 	"fmt"
@@ -10,6 +10,10 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -17,8 +21,8 @@ import (
 // docs/design.md lists the commands that a server receives while two clients acquire a lock in turn. The test
 // compares this list with the commands that a real server receives.
 func TestCommandsInGuide(t *testing.T) {
-	onImages(t, oldestAndNewest[:1], func(t *testing.T, g *servers.Group) {
-		text, err := os.ReadFile("../docs/design.md")
+	suite.OnImages(t, suite.OldestAndNewest[:1], func(t *testing.T, g *servers.Group) {
+		text, err := os.ReadFile("../../docs/design.md")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -35,24 +39,24 @@ func TestCommandsInGuide(t *testing.T) {
 // receivedCommands returns the commands that the server receives, and the commands that its scripts run. Each command
 // is on a separate line.
 func receivedCommands(t *testing.T, s *servers.Server) string {
-	a, b := locker(t, []*servers.Server{s}).NewMutex("report", noPolling), locker(t, []*servers.Server{s}).NewMutex("report", noPolling)
+	a, b := app.Locker(t, []*servers.Server{s}).NewMutex("report", app.NoPolling), app.Locker(t, []*servers.Server{s}).NewMutex("report", app.NoPolling)
 	waits := func(m *redlatch.Mutex) chan error {
 		done := make(chan error, 1)
-		go func() { done <- m.Lock(testContext(t)) }()
-		eventually(t, "the server can notify the client in the queue", func() bool {
-			queue, err := redis.Strings(do(t, s, "ZRANGE", "report:redlatch:{report}:queue", 0, -1), nil)
+		go func() { done <- m.Lock(suite.Context(t)) }()
+		expect.Eventually(t, "the server can notify the client in the queue", func() bool {
+			queue, err := redis.Strings(admin.Do(t, s, "ZRANGE", "report:redlatch:{report}:queue", 0, -1), nil)
 			return err == nil && len(queue) == 1 && strings.HasPrefix(queue[0], "redlatch-") // a Pub/Sub channel name
 		})
 		return done
 	}
 	turns := func() {
-		lock(t, a)
+		app.Lock(t, a)
 		waiting := waits(b)
-		unlock(t, a)
+		app.Unlock(t, a)
 		if err := <-waiting; err != nil {
 			t.Fatal(err)
 		}
-		unlock(t, b)
+		app.Unlock(t, b)
 	}
 	turns() // opens connections, loads scripts and subscribes
 
@@ -65,7 +69,7 @@ func receivedCommands(t *testing.T, s *servers.Server) string {
 		t.Fatal(err)
 	}
 	turns()
-	do(t, s, "ECHO", "over")
+	admin.Do(t, s, "ECHO", "over")
 
 	names := []string{a.Value(), "A", b.Value(), "B", `"`, ""}
 	for name, script := range pool.Scripts() {

@@ -1,4 +1,4 @@
-package integration
+package guides
 
 import (
 	"context"
@@ -16,6 +16,10 @@ import (
 	"github.com/go-co-op/gocron/v2"
 	"github.com/hibiken/asynq"
 
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/recipes"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool/pooltest"
@@ -23,12 +27,12 @@ import (
 
 // The code of package recipes works on real servers.
 func TestRecipes(t *testing.T) {
-	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodes(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		var group sync.WaitGroup
 		var runs atomic.Int32
 		for range 5 {
 			group.Go(func() {
-				err := recipes.CleanUp(t.Context(), locker(t, nodes), func(context.Context) error { runs.Add(1); return nil })
+				err := recipes.CleanUp(t.Context(), app.Locker(t, nodes), func(context.Context) error { runs.Add(1); return nil })
 				if err != nil {
 					t.Error(err)
 				}
@@ -45,12 +49,12 @@ func TestRecipes(t *testing.T) {
 			var ctx context.Context
 			ctx, stop[i] = context.WithCancel(t.Context())
 			group.Go(func() {
-				leaders[i].Run(ctx, locker(t, nodes), func(ctx context.Context) error { <-ctx.Done(); return nil })
+				leaders[i].Run(ctx, app.Locker(t, nodes), func(ctx context.Context) error { <-ctx.Done(); return nil })
 			})
-			eventually(t, "the first replica to lead", leaders[0].Leads)
+			expect.Eventually(t, "the first replica to lead", leaders[0].Leads)
 		}
 		for i := range leaders {
-			eventually(t, "the next replica to lead", leaders[i].Leads)
+			expect.Eventually(t, "the next replica to lead", leaders[i].Leads)
 			stop[i]()
 		}
 		group.Wait()
@@ -60,7 +64,7 @@ func TestRecipes(t *testing.T) {
 // Several instances of a service schedule the same periodic job. Any two runs of the job must still be at least half a
 // period apart.
 func TestSchedulerRecipe(t *testing.T) {
-	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodes(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		const period = 400 * time.Millisecond
 		runs, start := make(chan struct{}, 1000), time.Now()
 		for range 5 {
@@ -69,7 +73,7 @@ func TestSchedulerRecipe(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer s.Shutdown()
-			task := recipes.NewTask(locker(t, nodes), "report", period, func(context.Context) error { runs <- struct{}{}; return nil })
+			task := recipes.NewTask(app.Locker(t, nodes), "report", period, func(context.Context) error { runs <- struct{}{}; return nil })
 			if _, err := s.NewJob(gocron.DurationJob(period), task); err != nil {
 				t.Fatal(err)
 			}
@@ -86,13 +90,13 @@ func TestSchedulerRecipe(t *testing.T) {
 
 // The lock and asynq's queues are on the same server. When the leader stops, the next replica enqueues the tasks.
 func TestAsynqRecipe(t *testing.T) {
-	onNodesOf(t, oldestAndNewest, []int{1}, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodesOf(t, suite.OldestAndNewest, []int{1}, func(t *testing.T, nodes []*servers.Server) {
 		server, options := asynq.RedisClientOpt{Addr: nodes[0].Addr()}, &asynq.SchedulerOpts{LogLevel: asynq.WarnLevel}
 		var group sync.WaitGroup
 		defer group.Wait()
 		start := func(queue string) (stop func()) {
 			ctx, stop := context.WithCancel(t.Context())
-			l := locker(t, nodes).With(longTimeout)
+			l := app.Locker(t, nodes).With(app.LongTimeout)
 			group.Go(func() {
 				recipes.LeadAsynq(ctx, l, server, options, func(s *asynq.Scheduler) error {
 					_, err := s.Register("@every 1s", asynq.NewTask("report", nil), asynq.Queue(queue))
@@ -101,28 +105,28 @@ func TestAsynqRecipe(t *testing.T) {
 			})
 			return stop
 		}
-		tasks := func(queue string) int64 { return do(t, nodes[0], "LLEN", "asynq:{"+queue+"}:pending").(int64) }
+		tasks := func(queue string) int64 { return admin.Do(t, nodes[0], "LLEN", "asynq:{"+queue+"}:pending").(int64) }
 
 		stopFirst := start("first")
 		defer stopFirst()
-		eventually(t, "a task of the first replica", func() bool { return tasks("first") > 0 })
+		expect.Eventually(t, "a task of the first replica", func() bool { return tasks("first") > 0 })
 		stopSecond := start("second")
 		defer stopSecond()
 		before := tasks("first")
-		eventually(t, "two more tasks", func() bool { return tasks("first") >= before+2 })
+		expect.Eventually(t, "two more tasks", func() bool { return tasks("first") >= before+2 })
 		if n := tasks("second"); n > 0 {
 			t.Errorf("the second replica has enqueued %d tasks while the first one leads", n)
 		}
 		stopFirst()
-		eventually(t, "a task of the second replica", func() bool { return tasks("second") > 0 })
+		expect.Eventually(t, "a task of the second replica", func() bool { return tasks("second") > 0 })
 	})
 }
 
 // The service answers requests, and ends when it receives SIGTERM.
 func TestServiceRecipe(t *testing.T) {
-	onNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
 		program := filepath.Join(t.TempDir(), "service")
-		if out, err := exec.Command("go", "build", "-o", program, "./recipes/service").CombinedOutput(); err != nil {
+		if out, err := exec.Command("go", "build", "-o", program, "../recipes/service").CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
 		address := pooltest.UnusedAddr(t)
@@ -132,7 +136,7 @@ func TestServiceRecipe(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer cmd.Process.Kill()
-		eventually(t, "an answer", func() bool {
+		expect.Eventually(t, "an answer", func() bool {
 			answer, err := http.Post("http://"+address+"/order/42", "", nil)
 			if err != nil {
 				return false
@@ -140,10 +144,10 @@ func TestServiceRecipe(t *testing.T) {
 			defer answer.Body.Close()
 			return answer.StatusCode == http.StatusOK
 		})
-		eventually(t, "a leader", func() bool { return keys(nodes...) == 1 })
+		expect.Eventually(t, "a leader", func() bool { return admin.KeyCount(nodes...) == 1 })
 		if err := errors.Join(cmd.Process.Signal(syscall.SIGTERM), cmd.Wait()); err != nil {
 			t.Error(err)
 		}
-		nothingLeft(t, nodes)
+		expect.NothingLeft(t, nodes)
 	})
 }

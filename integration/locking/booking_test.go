@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"context"
@@ -12,6 +12,10 @@ import (
 	"github.com/gomodule/redigo/redis"
 	goredis9 "github.com/redis/go-redis/v9"
 
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
@@ -22,13 +26,13 @@ import (
 func wantNoLockKeys(t *testing.T, nodes []*servers.Server) {
 	t.Helper()
 	for _, s := range nodes {
-		names, err := keysOf(s)
-		must(t, err)
+		names, err := admin.KeysOf(s)
+		suite.Must(t, err)
 		if slices.ContainsFunc(names, func(name string) bool { return !strings.HasSuffix(name, ":booking") }) {
 			t.Fatalf("got the keys %q, want at most a booking", names)
 		}
 	}
-	nothingLeft(t, nodes)
+	expect.NothingLeft(t, nodes)
 }
 
 // wantGrants checks that each client receives grants, with Do and with the drop-in. The names use the tags in turn.
@@ -52,34 +56,34 @@ func wantGrants(t *testing.T, r route, nodes []*servers.Server, tags ...string) 
 // oneServer returns a server with the user in docs/operating.md.
 func oneServer(t *testing.T, g *servers.Group) ([]*servers.Server, route) {
 	nodes := g.Nodes(t, 1)
-	setUserInGuide(t, nodes...)
+	admin.SetUserInGuide(t, nodes...)
 	return nodes, route{addrs: []string{nodes[0].Addr()}}
 }
 
 // A release grants a hot lock to the next process, with the permissions in docs/operating.md.
 func TestBookingsOnOneServer(t *testing.T) {
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		nodes, r := oneServer(t, g)
 		wantGrants(t, r, nodes, "")
 	})
 }
 
 func TestBookingsBehindSentinel(t *testing.T) {
-	skipIfShort(t)
-	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
+	suite.SkipIfShort(t)
+	suite.OnImages(t, suite.OldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
 		nodes := g.Spare(t, 1)
-		setUserInGuide(t, nodes...)
+		admin.SetUserInGuide(t, nodes...)
 		sentinel, err := nodes[0].Sentinel(nodes[0])
-		must(t, err)
+		suite.Must(t, err)
 		wantGrants(t, route{addrs: []string{sentinel}, master: "mymaster"}, nodes, "")
 	})
 }
 
 func TestBookingsOnACluster(t *testing.T) {
-	skipIfShort(t)
-	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
+	suite.SkipIfShort(t)
+	suite.OnImages(t, suite.OldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
 		masters := g.Cluster(t, 3)
-		setUserInGuide(t, masters...)
+		admin.SetUserInGuide(t, masters...)
 		wantGrants(t, route{addrs: []string{masters[0].Addr(), masters[1].Addr()}}, masters, append(tagsOfMasters, "")...)
 		for _, u := range clusterUsers(t, masters) {
 			wantCopiesIgnored(t, u, masters[0])
@@ -93,18 +97,18 @@ func wantCopiesIgnored(t *testing.T, u clusterUser, master *servers.Server) {
 	u.locker = u.locker.With(locktest.WithRetryDelay(time.Hour))
 	w := u.wait(t, master, tagsOfMasters[0])
 	members, err := redis.Strings(master.Do("ZRANGE", w.mutex.Name()+":redlatch:queue", -1, -1))
-	must(t, err)
+	suite.Must(t, err)
 	inbox, value, _ := strings.Cut(members[0], " ")
 	message := pool.Handoff{Booking: 1, Value: value}.Message()
 
 	start := time.Now()
-	do(t, master, "CONFIG", "RESETSTAT")
+	admin.Do(t, master, "CONFIG", "RESETSTAT")
 	for range copies {
-		do(t, master, "PUBLISH", inbox, message)
+		admin.Do(t, master, "PUBLISH", inbox, message)
 		time.Sleep(5 * time.Millisecond) // one request would answer all copies that arrive together
 	}
 	stats, err := master.Info("commandstats")
-	must(t, err)
+	suite.Must(t, err)
 	var got int
 	fmt.Sscanf(stats["cmdstat_evalsha"], "calls=%d", &got)     // the line is missing if there was no request
 	polls := int(time.Since(start) / (200 * time.Millisecond)) // the first client asks four times a second anyway
@@ -133,7 +137,7 @@ func prefixOfTenant(tenant int) prefixHook {
 
 // Two tenants use the same name at the same time. If they share the helper keys, grants are a matter of luck.
 func TestBookingsOfTenants(t *testing.T) {
-	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
 		for _, sharesHelpers := range []bool{false, true} {
 			nodes, r := oneServer(t, g)
 			var tenants sync.WaitGroup
@@ -159,34 +163,34 @@ func TestBookingsOfTenants(t *testing.T) {
 // create a second holder. Both locks can have the same value, because a release reserves its lock for the first client in the
 // shared queue, even if that client belongs to the other tenant.
 func TestBookingOfAnotherTenant(t *testing.T) {
-	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
 		const name, inbox, number = "nightly-lock", "redlatch-inbox", 7
 		for releaser := range 2 {
 			nodes, r := oneServer(t, g)
-			ctx := testContext(t)
+			ctx := suite.Context(t)
 			var tenants [2]pool.Pool
 			for i := range tenants {
 				c := goredisOfUser(t, r.addrs)
 				c.AddHook(firstKeyHook{prefixOfTenant(i)})
 				tenants[i] = goredis.NewPool(c)
-				do(t, nodes[0], "SET", prefixOfTenant(i)(ctx)+name, "holder")
+				admin.Do(t, nodes[0], "SET", prefixOfTenant(i)(ctx)+name, "holder")
 			}
 			subscription := goredisOfUser(t, r.addrs).Subscribe(ctx, inbox)
-			closeAfter(t, subscription)
+			app.CloseAfter(t, subscription)
 			_, err := subscription.Receive(ctx)
-			must(t, err)
+			suite.Must(t, err)
 
 			_, err = tenants[0].Ask(ctx, pool.Request{
 				Op: pool.Acquire, Name: name, Value: "waiter", Expiry: time.Hour,
 				Wait: true, Listens: true, Inbox: inbox, Booking: number, BookedFor: time.Hour,
 			})
-			must(t, err)
+			suite.Must(t, err)
 			_, err = tenants[releaser].Ask(ctx, pool.Request{
 				Op: pool.Release, Name: name, Value: "holder", HandOver: true, Booking: number + 1,
 			})
-			must(t, err)
+			suite.Must(t, err)
 			message, err := subscription.ReceiveMessage(ctx)
-			must(t, err)
+			suite.Must(t, err)
 			if granted := pool.ParseHandoff(message.Payload).Booking == number; granted != (releaser == 0) {
 				t.Errorf("tenant %d releases: got the message %q, want a grant only from tenant 0", releaser, message.Payload)
 			}
@@ -196,18 +200,18 @@ func TestBookingOfAnotherTenant(t *testing.T) {
 
 // If the user may not access the key of the booking, the lock keeps its wait queue and its notifications.
 func TestBookingIsRefused(t *testing.T) {
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		nodes, r := oneServer(t, g)
-		setUser(t, nodes[0], "locks", "resetkeys", "~nightly-lock", "~nightly-lock:*:queue")
-		for _, name := range subscribingDrivers {
-			do(t, nodes[0], "ACL", "LOG", "RESET")
+		admin.SetUser(t, nodes[0], "locks", "resetkeys", "~nightly-lock", "~nightly-lock:*:queue")
+		for _, name := range app.SubscribingDrivers {
+			admin.Do(t, nodes[0], "ACL", "LOG", "RESET")
 			h := &hotLock{route: r, client: notifiedClients[name], name: "nightly-lock"}
 			t.Run(name, func(t *testing.T) {
 				h.run(t, &h.notified)
-				if log := fmt.Sprintf("%s", do(t, nodes[0], "ACL", "LOG")); !strings.Contains(log, ":booking") {
+				if log := fmt.Sprintf("%s", admin.Do(t, nodes[0], "ACL", "LOG")); !strings.Contains(log, ":booking") {
 					t.Errorf("got the ACL log %s, want a refusal of the booking", log)
 				}
-				if loaded := do(t, nodes[0], "SCRIPT", "EXISTS", pool.Scripts()["claim"].Hash); loaded.([]any)[0] != int64(0) {
+				if loaded := admin.Do(t, nodes[0], "SCRIPT", "EXISTS", pool.Scripts()["claim"].Hash); loaded.([]any)[0] != int64(0) {
 					t.Error("a client has waited without the wait queue")
 				}
 			})
@@ -218,7 +222,7 @@ func TestBookingIsRefused(t *testing.T) {
 
 // The reply to a release with a booking is lost. The repeated command finds the next holder, but the lock was not lost.
 func TestReplyToBookedReleaseLost(t *testing.T) {
-	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
 		nodes, r := oneServer(t, g)
 		for name, client := range notifiedClients {
 			if name == "AutoPipeliner" || name == "go-redis 9 in a wrapper" { // these hide resends: see goredis.NewPool

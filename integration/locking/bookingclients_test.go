@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"context"
@@ -12,6 +12,8 @@ import (
 	"github.com/redis/rueidis/rueidiscompat"
 	"github.com/valkey-io/valkey-go"
 
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
 	"github.com/redlatch/redlatch/pool/redigo"
@@ -52,25 +54,25 @@ var notifiedClients = map[string]notifiedClient{
 	},
 	"AutoPipeliner": func(t *testing.T, r route) (pool.Pool, dropinredis.Pool) {
 		pipeliner, err := r.goredis(t, goredis9.UniversalOptions{}).AutoPipeline()
-		must(t, err)
+		suite.Must(t, err)
 		return goredisPools(pipeliner)
 	},
 	"redigo": func(t *testing.T, r route) (pool.Pool, dropinredis.Pool) {
 		dial := redis.DialContextFunc(r.dialer(t))
-		p := closing(t, &redis.Pool{MaxIdle: 10, Dial: func() (redis.Conn, error) {
+		p := app.Closing(t, &redis.Pool{MaxIdle: 10, Dial: func() (redis.Conn, error) {
 			return redis.Dial("tcp", r.addrs[0], dial, redis.DialUsername("locks"), redis.DialPassword("password"))
 		}})
 		return redigo.NewPool(p), dropinredigo.NewPool(p)
 	},
 	"rueidis": func(t *testing.T, r route) (pool.Pool, dropinredis.Pool) {
-		c := newRueidis(t, rueidisclient.ClientOption{
+		c := app.NewRueidis(t, rueidisclient.ClientOption{
 			InitAddress: r.addrs, Sentinel: rueidisclient.SentinelOption{MasterSet: r.master},
 			Username: "locks", Password: "password", DialCtxFn: r.rueidisDialer(t),
 		})
 		return rueidis.NewPool(c), dropinrueidis.NewPool(rueidiscompat.NewAdapter(c))
 	},
 	"valkey-go": func(t *testing.T, r route) (pool.Pool, dropinredis.Pool) {
-		c := newValkey(t, valkey.ClientOption{
+		c := app.NewValkey(t, valkey.ClientOption{
 			InitAddress: r.addrs, Sentinel: valkey.SentinelOption{MasterSet: r.master},
 			Username: "locks", Password: "password", DialCtxFn: r.rueidisDialer(t),
 		})
@@ -89,9 +91,9 @@ func goredisPools(c goredis9.UniversalClient) (pool.Pool, dropinredis.Pool) {
 
 func (r route) goredis(t *testing.T, o goredis9.UniversalOptions) goredis9.UniversalClient {
 	o.Addrs, o.MasterName, o.Dialer = r.addrs, r.master, r.dialer(t)
-	o.Username, o.Password, o.ReadTimeout = "locks", "password", testTimeout
+	o.Username, o.Password, o.ReadTimeout = "locks", "password", suite.Timeout
 	c := goredis9.NewUniversalClient(&o)
-	closeAfter(t, c)
+	app.CloseAfter(t, c)
 	if r.hook != nil {
 		c.AddHook(r.hook)
 	}
@@ -106,7 +108,7 @@ func (r route) dialer(t *testing.T) func(ctx context.Context, network, addr stri
 }
 
 func (r route) rueidisDialer(t *testing.T) func(context.Context, string, *net.Dialer, *tls.Config) (net.Conn, error) {
-	dial := dialDuring(t)
+	dial := app.DialDuring(t)
 	return func(ctx context.Context, addr string, dialer *net.Dialer, _ *tls.Config) (net.Conn, error) {
 		conn, err := dial(ctx, addr, dialer, nil)
 		if err != nil {

@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"errors"
@@ -10,6 +10,8 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/redigo"
@@ -25,13 +27,13 @@ type bookedServer struct {
 }
 
 func newBookedServer(t *testing.T, server *servers.Server) *bookedServer {
-	do(t, server, "ACL", "SETUSER", "app", "reset", "on", ">secret", "~*", "+@all")
+	admin.Do(t, server, "ACL", "SETUSER", "app", "reset", "on", ">secret", "~*", "+@all")
 	server.Do("ACL", "SETUSER", "app", "&*") // Redis 6.0 has no rules for channels
 	conn, err := redis.Dial("tcp", server.Addr(), redis.DialReadTimeout(time.Minute))
-	must(t, err)
+	suite.Must(t, err)
 	t.Cleanup(func() { conn.Close() })
 	_, err = conn.Do("SUBSCRIBE", "in")
-	must(t, err)
+	suite.Must(t, err)
 	client := &redis.Pool{Dial: func() (redis.Conn, error) {
 		return redis.Dial("tcp", server.Addr(), redis.DialUsername("app"), redis.DialPassword("secret"))
 	}}
@@ -63,7 +65,7 @@ func (s *bookedServer) wants(want pool.State, req pool.Request) {
 // messages returns all messages so far.
 func (s *bookedServer) messages() (got []string) {
 	s.Helper()
-	do(s, s.server, "PUBLISH", "in", "end")
+	admin.Do(s, s.server, "PUBLISH", "in", "end")
 	for !slices.Contains(got, "end") {
 		message, ok := s.inbox.Receive().(redis.Message)
 		if !ok {
@@ -92,18 +94,18 @@ func TestBookingScriptsOnARealServer(t *testing.T) {
 		"PEXPIRE is denied": {"ACL", []any{"SETUSER", "app", "-pexpire"}, false, reserved},
 		"the key is denied": {"ACL", []any{"SETUSER", "app", "resetkeys", "~k", "~" + queue}, false, []string{"a"}},
 	}
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		for name, test := range tests {
 			t.Run(name, func(t *testing.T) {
 				s := newBookedServer(t, g.Nodes(t, 1)[0])
-				do(t, s.server, test.command, test.args...)
+				admin.Do(t, s.server, test.command, test.args...)
 				s.wants(pool.Other, bookingOf("a"))
 				s.wants(pool.Other, bookingOf("b"))
 				s.wants(pool.Yes, grantingRelease)
 				if got := s.messages(); !slices.Equal(got, test.messages) {
 					t.Errorf("got the messages %q, want %q", got, test.messages)
 				}
-				if ttl := do(t, s.server, "PTTL", "k").(int64); (ttl > pool.Reservation.Milliseconds()) != test.grants {
+				if ttl := admin.Do(t, s.server, "PTTL", "k").(int64); (ttl > pool.Reservation.Milliseconds()) != test.grants {
 					t.Errorf("got a time to live of %d ms, want a grant: %v", ttl, test.grants)
 				}
 				if got, _ := redis.Strings(s.server.Do("ZRANGE", queue, 0, -1)); !slices.Equal(got, []string{"in b"}) {
@@ -116,14 +118,14 @@ func TestBookingScriptsOnARealServer(t *testing.T) {
 
 // After a failover, the old master still has the booking and the subscriber, but its grant would not count.
 func TestReplicaGrantsNoBooking(t *testing.T) {
-	skipIfShort(t)
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.SkipIfShort(t)
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		nodes := g.Spare(t, 2)
 		s := newBookedServer(t, nodes[0])
 		host, port, _ := net.SplitHostPort(nodes[1].Addr())
-		do(t, s.server, "CONFIG", "SET", "masteruser", "unknown") // so that the replica keeps its data
-		do(t, s.server, "CONFIG", "SET", "masterauth", "wrong")
-		do(t, s.server, "REPLICAOF", host, port)
+		admin.Do(t, s.server, "CONFIG", "SET", "masteruser", "unknown") // so that the replica keeps its data
+		admin.Do(t, s.server, "CONFIG", "SET", "masterauth", "wrong")
+		admin.Do(t, s.server, "REPLICAOF", host, port)
 		var refusal *pool.ServerError
 		if a, err := s.node.Ask(t.Context(), grantingRelease); !errors.As(err, &refusal) || !strings.Contains(refusal.Message, "READONLY") {
 			t.Errorf("got %+v, %v, want READONLY", a, err)

@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"errors"
@@ -8,20 +8,23 @@ import (
 	goredis9 "github.com/redis/go-redis/v9"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool/goredis"
 )
 
 // After a mistake in the client's options, the error of a lock and the report of Check name that mistake.
 func TestAdviceNamesTheCause(t *testing.T) {
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
-		master, err := engine.StartLocal(g.Image())
-		must(t, err)
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
+		master, err := suite.Engine.StartLocal(g.Image())
+		suite.Must(t, err)
 		t.Cleanup(func() { master.Remove() })
-		sentinel, err := engine.StartLocalWith(g.Image(), servers.Local{Monitor: master})
-		must(t, err)
+		sentinel, err := suite.Engine.StartLocalWith(g.Image(), servers.Local{Monitor: master})
+		suite.Must(t, err)
 		t.Cleanup(func() { sentinel.Remove() })
-		setUser(t, master, "noselect", "reset", "on", ">password", "~*", "+@all", "-select")
+		admin.SetUser(t, master, "noselect", "reset", "on", ">password", "~*", "+@all", "-select")
 
 		at := []string{master.Addr()}
 		for want, options := range map[string]*goredis9.UniversalOptions{
@@ -31,17 +34,17 @@ func TestAdviceNamesTheCause(t *testing.T) {
 			"not part of a Redis Cluster": {Addrs: at, IsClusterMode: true},
 			"when it connects":            {Addrs: at, DB: 1, Username: "noselect", Password: "password"},
 		} {
-			options.ReadTimeout, options.MaxRetries, options.DialerRetries = testTimeout, -1, 1
+			options.ReadTimeout, options.MaxRetries, options.DialerRetries = suite.Timeout, -1, 1
 			client := goredis9.NewUniversalClient(options)
-			closeAfter(t, client)
-			l := redlatch.New(goredis.NewPool(client)).With(longTimeout, redlatch.WithFence())
+			app.CloseAfter(t, client)
+			l := redlatch.New(goredis.NewPool(client)).With(app.LongTimeout, redlatch.WithFence())
 			// The name must not change the advice.
 			for _, err := range []error{l.NewMutex("AUTH script").TryLock(t.Context()), l.Check(t.Context(), "AUTH script").Err()} {
 				if !errors.Is(err, redlatch.ErrConfig) || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "TIME") {
 					t.Errorf("got %v, want ErrConfig with %q", err, want)
 				}
 			}
-			must(t, l.Close(testContext(t)))
+			suite.Must(t, l.Close(suite.Context(t)))
 		}
 	})
 }

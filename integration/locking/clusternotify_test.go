@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"context"
@@ -12,6 +12,10 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/pool"
@@ -44,10 +48,10 @@ type clusterUser struct {
 // clusterUsers returns a Locker for each library that supports notifications on a Redis Cluster. The clients have the
 // permissions in docs/operating.md.
 func clusterUsers(t *testing.T, masters []*servers.Server) (users []clusterUser) {
-	pools := poolsOfUser(t, []string{masters[0].Addr(), masters[1].Addr()}, "")
+	pools := app.PoolsOfUser(t, []string{masters[0].Addr(), masters[1].Addr()}, "")
 	for _, library := range []string{"go-redis 9", "rueidis", "valkey-go"} {
 		node := &notedNode{Node: pools[library].(*driver.Node)}
-		users = append(users, clusterUser{library, node, closingLocker(t, redlatch.New(node)).With(redlatch.WithExpiry(time.Minute))})
+		users = append(users, clusterUser{library, node, app.ClosingLocker(t, redlatch.New(node)).With(redlatch.WithExpiry(time.Minute))})
 	}
 	return users
 }
@@ -63,7 +67,7 @@ type clusterWait struct {
 func (u clusterUser) wait(t *testing.T, master *servers.Server, tag string) clusterWait {
 	t.Helper()
 	m := u.locker.NewMutex("nightly-" + tag + strings.Fields(u.library)[0])
-	eventually(t, "the master serves "+tag, func() bool {
+	expect.Eventually(t, "the master serves "+tag, func() bool {
 		_, err := master.Do("SET", m.Name(), "holder")
 		return err == nil
 	})
@@ -77,7 +81,7 @@ func (u clusterUser) wait(t *testing.T, master *servers.Server, tag string) clus
 // inbox waits until the last member of the wait queue is subscribed on the master, and returns its inbox.
 func (w clusterWait) inbox(t *testing.T, master *servers.Server) (inbox string) {
 	t.Helper()
-	eventually(t, w.library+" is subscribed for "+w.mutex.Name(), func() bool {
+	expect.Eventually(t, w.library+" is subscribed for "+w.mutex.Name(), func() bool {
 		members, _ := redis.Strings(master.Do("ZRANGE", w.mutex.Name()+":redlatch:queue", -1, -1))
 		inbox, _, _ = strings.Cut(strings.Join(members, ""), " ")
 		return inbox != "" && subscribersOf(t, master, inbox) == 1
@@ -86,7 +90,7 @@ func (w clusterWait) inbox(t *testing.T, master *servers.Server) (inbox string) 
 }
 
 func subscribersOf(t *testing.T, s *servers.Server, channel string) int64 {
-	return do(t, s, "PUBSUB", "NUMSUB", channel).([]any)[1].(int64)
+	return admin.Do(t, s, "PUBSUB", "NUMSUB", channel).([]any)[1].(int64)
 }
 
 // notified releases the lock on its master, and reports whether the waiting client has received a notification.
@@ -94,13 +98,13 @@ func (w clusterWait) notified(t *testing.T, master *servers.Server) bool {
 	t.Helper()
 	w.inbox(t, master)
 	release := pool.Request{Op: pool.Release, Name: w.mutex.Name(), Value: "holder", HandOver: true}
-	_, err := redigo.NewPool(redigoPool(t, master)).Ask(testContext(t), release)
-	must(t, err)
-	must(t, <-w.done)
+	_, err := redigo.NewPool(app.RedigoPool(t, master)).Ask(suite.Context(t), release)
+	suite.Must(t, err)
+	suite.Must(t, <-w.done)
 	_, notified := w.node.values.Load(w.mutex.Value())
-	eventually(t, "the lock is deleted", func() bool {
-		w.mutex.Unlock(testContext(t))
-		return do(t, master, "EXISTS", w.mutex.Name()) == int64(0)
+	expect.Eventually(t, "the lock is deleted", func() bool {
+		w.mutex.Unlock(suite.Context(t))
+		return admin.Do(t, master, "EXISTS", w.mutex.Name()) == int64(0)
 	})
 	return notified
 }
@@ -115,7 +119,7 @@ func wantNotified(t *testing.T, users []clusterUser, tag string, from, to *serve
 	event()
 	for _, w := range waits {
 		// A periodic request can overtake the notification.
-		eventually(t, w.library+" is notified of "+tag, func() bool {
+		expect.Eventually(t, w.library+" is notified of "+tag, func() bool {
 			if w.notified(t, to) {
 				return true
 			}
@@ -125,24 +129,19 @@ func wantNotified(t *testing.T, users []clusterUser, tag string, from, to *serve
 	}
 }
 
-// subscriptionsOn returns the number of connections with a subscription.
-func subscriptionsOn(t *testing.T, s *servers.Server) int {
-	return strings.Count(string(do(t, s, "CLIENT", "LIST", "TYPE", "pubsub").([]byte)), "\n")
-}
-
 // The masters of a Redis Cluster notify waiting clients, even if slots move, masters are added or masters are replaced.
 func TestClusterNotifications(t *testing.T) {
-	skipIfShort(t)
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.SkipIfShort(t)
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		masters := g.Cluster(t, 3)
 		added := g.JoinCluster(t, masters, masters[1], masters[2], nil)
 		replicas, empty := added[:2], added[2]
-		setUserInGuide(t, slices.Concat(masters, added)...)
+		admin.SetUserInGuide(t, slices.Concat(masters, added)...)
 		wantOneSubscriptionEach(t, masters, replicas[0])
 		users := clusterUsers(t, masters)
 		move := func(tag string, from, to *servers.Server) {
-			slot := int(do(t, from, "CLUSTER", "KEYSLOT", tag).(int64))
-			wantNotified(t, users, tag, from, to, func() { must(t, from.MoveSlot(slot, to, 100, func() {})) })
+			slot := int(admin.Do(t, from, "CLUSTER", "KEYSLOT", tag).(int64))
+			wantNotified(t, users, tag, from, to, func() { suite.Must(t, from.MoveSlot(slot, to, 100, func() {})) })
 		}
 
 		for i, tag := range tagsOfMasters {
@@ -151,7 +150,7 @@ func TestClusterNotifications(t *testing.T) {
 		move("{f}", masters[0], masters[1])
 		move("{b}", masters[0], empty)
 		wantNotified(t, users, "{c}", masters[1], replicas[0], func() {
-			eventually(t, "a planned failover", func() bool {
+			expect.Eventually(t, "a planned failover", func() bool {
 				info, err := replicas[0].Info("replication")
 				if err == nil && info["role"] != "master" {
 					replicas[0].Do("CLUSTER", "FAILOVER")
@@ -161,13 +160,13 @@ func TestClusterNotifications(t *testing.T) {
 			})
 		})
 		wantNotified(t, users, "{a}", masters[2], replicas[1], func() {
-			eventually(t, "the replica has the locks", func() bool {
-				return do(t, replicas[1], "DBSIZE") == do(t, masters[2], "DBSIZE")
+			expect.Eventually(t, "the replica has the locks", func() bool {
+				return admin.Do(t, replicas[1], "DBSIZE") == admin.Do(t, masters[2], "DBSIZE")
 			})
-			must(t, masters[2].RefuseConnections())
+			suite.Must(t, masters[2].RefuseConnections())
 			others := clusterUsers(t, masters) // these clients subscribe while a master is dead
 			wantNotified(t, others, "{b}", empty, empty, func() {})
-			do(t, replicas[1], "CLUSTER", "FAILOVER", "TAKEOVER")
+			admin.Do(t, replicas[1], "CLUSTER", "FAILOVER", "TAKEOVER")
 		})
 	})
 }
@@ -176,10 +175,10 @@ func TestClusterNotifications(t *testing.T) {
 // checks that a master skips a waiting client whose subscription has ended.
 func wantOneSubscriptionEach(t *testing.T, masters []*servers.Server, replica *servers.Server) {
 	wantSubscriptions := func(n int) {
-		eventually(t, fmt.Sprint(n, " subscriptions on each master"), func() bool {
-			return !slices.ContainsFunc(masters, func(s *servers.Server) bool { return subscriptionsOn(t, s) != n })
+		expect.Eventually(t, fmt.Sprint(n, " subscriptions on each master"), func() bool {
+			return !slices.ContainsFunc(masters, func(s *servers.Server) bool { return admin.SubscriptionsOn(t, s) != n })
 		})
-		if got := subscriptionsOn(t, replica); got != 0 {
+		if got := admin.SubscriptionsOn(t, replica); got != 0 {
 			t.Errorf("the replica has %d subscriptions", got)
 		}
 	}
@@ -190,16 +189,16 @@ func wantOneSubscriptionEach(t *testing.T, masters []*servers.Server, replica *s
 		<-up
 		wantSubscriptions(1)
 		name := "nightly-" + tagsOfMasters[0] + "0" + strings.Fields(u.library)[0]
-		do(t, masters[0], "SET", name, "holder")
+		admin.Do(t, masters[0], "SET", name, "holder")
 		dead := pool.Request{Op: pool.Acquire, Name: name, Value: "dead", Expiry: time.Hour, Wait: true, Inbox: "redlatch-dead", Listens: true}
 		if a, err := u.node.Ask(ctx, dead); a.State != pool.Other || err != nil {
 			t.Fatalf("%s: got %+v, %v, want a place in the queue", u.library, a, err)
 		}
 		kill()
 		wantSubscriptions(0)
-		_, err := u.node.Ask(testContext(t), pool.Request{Op: pool.Release, Name: name, Value: "holder", HandOver: true})
-		must(t, err)
-		if owner := do(t, masters[0], "GET", name); owner != nil {
+		_, err := u.node.Ask(suite.Context(t), pool.Request{Op: pool.Release, Name: name, Value: "holder", HandOver: true})
+		suite.Must(t, err)
+		if owner := admin.Do(t, masters[0], "GET", name); owner != nil {
 			t.Errorf("%s: the lock is reserved for %s", u.library, owner)
 		}
 
@@ -211,7 +210,7 @@ func wantOneSubscriptionEach(t *testing.T, masters []*servers.Server, replica *s
 		for i, w := range waits {
 			w.notified(t, masters[i%3])
 		}
-		must(t, u.locker.Close(testContext(t)))
+		suite.Must(t, u.locker.Close(suite.Context(t)))
 		wantSubscriptions(0)
 	}
 }

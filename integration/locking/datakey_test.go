@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"context"
@@ -8,15 +8,19 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
 // If a lock has the name of a string without a time to live, each call says so, and leaves the data alone.
 func TestLockNamedLikeData(t *testing.T) {
-	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		all(t, nodes, command("SET", "cart:7", "three apples"))
+	suite.OnNodes(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
+		admin.All(t, nodes, admin.Command("SET", "cart:7", "three apples"))
 		ctx := t.Context()
-		l := locker(t, nodes).With(longTimeout, redlatch.WithMaxWait(50*time.Millisecond))
+		l := app.Locker(t, nodes).With(app.LongTimeout, redlatch.WithMaxWait(50*time.Millisecond))
 		work := func(context.Context) error { return nil }
 		for call, err := range map[string]error{
 			"Lock":    l.NewMutex("cart:7").Lock(ctx),
@@ -31,6 +35,6 @@ func TestLockNamedLikeData(t *testing.T) {
 				t.Errorf("%s: got %v, want ErrTaken for a key that never expires", call, err)
 			}
 		}
-		held(t, nodes, "cart:7", "three apples")
+		expect.Held(t, nodes, "cart:7", "three apples")
 	})
 }

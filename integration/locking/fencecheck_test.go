@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"context"
@@ -9,13 +9,16 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch/fence"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
 // fenceClients returns functions that send a script to s. There is a function for each driver, and another function
 // that uses redigo without a driver.
 func fenceClients(t *testing.T, s *servers.Server) map[string]fence.Redis {
-	p := redigoPool(t, s)
+	p := app.RedigoPool(t, s)
 	all := map[string]fence.Redis{
 		"redigo without a driver": func(ctx context.Context, script string, keys []string, args ...any) (any, error) {
 			conn, err := p.GetContext(ctx)
@@ -26,7 +29,7 @@ func fenceClients(t *testing.T, s *servers.Server) map[string]fence.Redis {
 			return redis.NewScript(len(keys), script).DoContext(ctx, conn, redis.Args{}.AddFlat(keys).AddFlat(args)...)
 		},
 	}
-	for name, driver := range drivers {
+	for name, driver := range app.Drivers {
 		all[name] = fence.OnPool(driver(t, s.Addr()))
 	}
 	return all
@@ -34,12 +37,12 @@ func fenceClients(t *testing.T, s *servers.Server) map[string]fence.Redis {
 
 // The server rejects a write if an earlier write had a higher fencing token. The test uses every client library.
 func TestServerRejectsStaleTokens(t *testing.T) {
-	onNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
 		s := nodes[0]
-		ctx := testContext(t)
+		ctx := suite.Context(t)
 		for name, r := range fenceClients(t, s) {
 			t.Run(name, func(t *testing.T) {
-				all(t, nodes, command("FLUSHALL"))
+				admin.All(t, nodes, admin.Command("FLUSHALL"))
 				set := func(n uint64, value string) error { return r.Set(ctx, "{file}:fence", n, "{file}", value) }
 				wantStale := func(err error, late, highest uint64) {
 					t.Helper()
@@ -81,7 +84,7 @@ func TestServerRejectsStaleTokens(t *testing.T) {
 				}
 
 				// If the key holds no fencing token, or the script fails, the error is not ErrStale.
-				all(t, nodes, command("SET", "{odd}:fence", "eleven"))
+				admin.All(t, nodes, admin.Command("SET", "{odd}:fence", "eleven"))
 				if err := r.Check(ctx, "{odd}:fence", 1); err == nil || errors.Is(err, fence.ErrStale) {
 					t.Errorf("a key that holds no fencing token: got %v, want an error other than ErrStale", err)
 				}

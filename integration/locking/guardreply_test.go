@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"fmt"
@@ -12,6 +12,9 @@ import (
 	rueidisclient "github.com/redis/rueidis"
 	"github.com/redis/rueidis/rueidiscompat"
 
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
@@ -21,28 +24,28 @@ import (
 
 // A circuit breaker counts error replies, so the restart guard must refuse locks without them.
 func TestGuardRefusesWithoutErrorReplies(t *testing.T) {
-	all := maps.Clone(drivers)
+	all := maps.Clone(app.Drivers)
 	all["go-redis 9 with RESP2"] = func(t testing.TB, addr string) pool.Pool {
 		c := goredis9.NewClient(&goredis9.Options{Addr: addr, Protocol: 2})
-		closeAfter(t, c)
+		app.CloseAfter(t, c)
 		return goredis.NewPool(c)
 	}
 	all["rueidis with RESP2 and batches"] = func(t testing.TB, addr string) pool.Pool {
 		option := rueidisclient.ClientOption{InitAddress: []string{addr}, AlwaysRESP2: true, DisableCache: true}
-		return rueidis.NewBatchingPool(newRueidis(t, option))
+		return rueidis.NewBatchingPool(app.NewRueidis(t, option))
 	}
 	all["wrapped rueidiscompat"] = func(t testing.TB, addr string) pool.Pool {
-		return nodeOf(dropinrueidis.NewPool(struct{ rueidiscompat.Cmdable }{rueidiscompat.NewAdapter(rueidisOf(t, addr))}))
+		return app.NodeOf(dropinrueidis.NewPool(struct{ rueidiscompat.Cmdable }{rueidiscompat.NewAdapter(app.RueidisOf(t, addr))}))
 	}
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Spare(t, 1)[0]
 		for name, dial := range all {
 			t.Run(name, func(t *testing.T) { wantGuardRefusals(t, dial(t, s.Addr())) })
 		}
-		if stats := fmt.Sprintf("%s", do(t, s, "INFO", "errorstats")); strings.Contains(stats, "QUARANTINE") {
+		if stats := fmt.Sprintf("%s", admin.Do(t, s, "INFO", "errorstats")); strings.Contains(stats, "QUARANTINE") {
 			t.Errorf("the guard has sent error replies:\n%s", stats)
 		}
-		if keys := fmt.Sprintf("%s", do(t, s, "KEYS", "guarded*")); keys != "[]" {
+		if keys := fmt.Sprintf("%s", admin.Do(t, s, "KEYS", "guarded*")); keys != "[]" {
 			t.Errorf("got the keys %s, want none", keys)
 		}
 	})
@@ -50,14 +53,14 @@ func TestGuardRefusesWithoutErrorReplies(t *testing.T) {
 
 // wantGuardRefusals runs each script that asks the restart guard. The requests are concurrent, so that they form batches.
 func wantGuardRefusals(t *testing.T, p pool.Pool) {
-	ctx := testContext(t)
+	ctx := suite.Context(t)
 	var requests sync.WaitGroup
 	for _, req := range []pool.Request{
 		{}, {Wait: true}, {Fenced: true}, {AsReader: true}, {AsReader: true, Wait: true},
 		{Fenced: true, CounterTTL: time.Hour}, {Fenced: true, CounterTTL: time.Hour, Wait: true},
 	} {
 		req.Op, req.Name, req.Value = pool.Acquire, "guarded", "v"
-		req.Expiry, req.Timeout, req.Guard = time.Minute, testTimeout, time.Hour
+		req.Expiry, req.Timeout, req.Guard = time.Minute, suite.Timeout, time.Hour
 		requests.Go(func() {
 			if a, err := p.Ask(ctx, req); a.State == pool.Yes || pool.QuarantineLeft(err) == 0 {
 				t.Errorf("%+v: got %v, %v, want ErrQuarantined", req, a.State, err)
@@ -65,7 +68,7 @@ func wantGuardRefusals(t *testing.T, p pool.Pool) {
 		})
 	}
 	requests.Wait()
-	if err := p.(pool.Inspector).Guard(ctx, testTimeout, "guarded", time.Hour); pool.QuarantineLeft(err) == 0 {
+	if err := p.(pool.Inspector).Guard(ctx, suite.Timeout, "guarded", time.Hour); pool.QuarantineLeft(err) == 0 {
 		t.Errorf("Guard: got %v, want ErrQuarantined", err)
 	}
 }

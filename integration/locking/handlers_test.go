@@ -1,6 +1,6 @@
 //go:build !short
 
-package integration
+package locking
 
 import (
 	"context"
@@ -19,6 +19,8 @@ import (
 	goredis9 "github.com/redis/go-redis/v9"
 	"github.com/valyala/fasthttp"
 
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	dropin "github.com/redlatch/redlatch/redsync"
 	dropinredis "github.com/redlatch/redlatch/redsync/redis"
@@ -49,8 +51,8 @@ var frameworks = map[string]func(t *testing.T, handle tenantHandler) string{
 	},
 	"fasthttp": func(t *testing.T, handle tenantHandler) string {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		must(t, err)
-		closeAfter(t, listener)
+		suite.Must(t, err)
+		app.CloseAfter(t, listener)
 		go fasthttp.Serve(listener, func(c *fasthttp.RequestCtx) {
 			tenant := string(c.QueryArgs().Peek("tenant"))
 			c.SetUserValue(tenantValue, tenant)
@@ -65,14 +67,14 @@ var frameworks = map[string]func(t *testing.T, handle tenantHandler) string{
 // Handlers pass the framework's context to contended locks, and a hook derives the prefix of the keys from that context.
 // The commands to a slow server outlast their handlers. Run this test with -race.
 func TestContextsOfWebFrameworks(t *testing.T) {
-	onNodesOf(t, oldestAndNewest[1:], oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodesOf(t, suite.OldestAndNewest[1:], suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		for name, serve := range frameworks {
 			t.Run(name, func(t *testing.T) {
 				var faults tenantFaults
 				var pools []dropinredis.Pool
 				for i, s := range nodes {
-					c := goredis9.NewClient(&goredis9.Options{Addr: s.Addr(), ReadTimeout: testTimeout})
-					closeAfter(t, c)
+					c := goredis9.NewClient(&goredis9.Options{Addr: s.Addr(), ReadTimeout: suite.Timeout})
+					app.CloseAfter(t, c)
 					hook := tenantChecker{faults: &faults}
 					if i == 2 {
 						hook.delay = 20 * time.Millisecond
@@ -82,7 +84,7 @@ func TestContextsOfWebFrameworks(t *testing.T) {
 				}
 				rs := dropin.New(pools...)
 				requestAsTenants(t, serve(t, lockingHandler(rs)))
-				must(t, rs.Redlatch().Close(testContext(t)))
+				suite.Must(t, rs.Redlatch().Close(suite.Context(t)))
 				faults.Range(func(fault, _ any) bool {
 					t.Error(fault)
 					return true
@@ -99,7 +101,7 @@ func lockingHandler(rs *dropin.Redsync) tenantHandler {
 	return func(ctx context.Context, tenant, call string) error {
 		name := "job-of-" + tenant
 		if call == "Do" {
-			return rs.Redlatch().Do(ctx, name, work, longTimeout)
+			return rs.Redlatch().Do(ctx, name, work, app.LongTimeout)
 		}
 		m := rs.NewMutex(name, dropin.WithExpiry(10*time.Minute), dropin.WithTries(1000))
 		if err := m.LockContext(ctx); err != nil {
@@ -116,7 +118,7 @@ func requestAsTenants(t *testing.T, url string) {
 	var connections sync.WaitGroup
 	for i := range 6 {
 		connections.Go(func() {
-			client := &http.Client{Transport: &http.Transport{}, Timeout: testTimeout}
+			client := &http.Client{Transport: &http.Transport{}, Timeout: suite.Timeout}
 			defer client.CloseIdleConnections()
 			for j := range 12 {
 				query := fmt.Sprintf("/?tenant=%c&call=%s", 'a'+(i+j)%3, []string{"Do", "LockContext"}[j%2])

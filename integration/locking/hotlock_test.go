@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"bytes"
@@ -14,6 +14,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	dropin "github.com/redlatch/redlatch/redsync"
 )
 
@@ -74,7 +76,7 @@ type hotLock struct {
 
 // run takes turns until the given counter of h has reached wantedTurns. A busy machine only delays that.
 func (h *hotLock) run(t *testing.T, counter *atomic.Int32) {
-	ctx, cancel := context.WithTimeout(t.Context(), contentionTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), suite.ContentionTimeout)
 	defer cancel()
 	processes, ctx := errgroup.WithContext(ctx)
 	for range 3 {
@@ -108,13 +110,13 @@ func (h *hotLock) connect(t *testing.T, tap *wiretap) func(ctx context.Context, 
 	r.tap = func(conn net.Conn) net.Conn { return &tappedConn{Conn: conn, tap: tap} }
 	native, forDropIn := h.client(t, r)
 	if !h.dropIn {
-		l := closingLocker(t, redlatch.New(native)).With(withTimeouts(bookedExpiry, bookedExpiry/2))
+		l := app.ClosingLocker(t, redlatch.New(native)).With(app.WithTimeouts(bookedExpiry, bookedExpiry/2))
 		return func(ctx context.Context, work func()) error {
 			return l.Do(ctx, h.name, func(context.Context) error { work(); return nil })
 		}
 	}
 	rs := dropin.New(forDropIn)
-	closingLocker(t, rs.Redlatch())
+	app.ClosingLocker(t, rs.Redlatch())
 	return func(ctx context.Context, work func()) error {
 		m := rs.NewMutex(h.name, dropin.WithExpiry(bookedExpiry), dropin.WithTimeoutFactor(0.5), dropin.WithTries(math.MaxInt32))
 		if err := m.LockContext(ctx); err != nil {

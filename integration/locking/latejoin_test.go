@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"context"
@@ -11,6 +11,10 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
@@ -21,41 +25,41 @@ import (
 // effect after the second, the queue has two entries of the client. The grant removes only one of them, so the release
 // must remove the other.
 func TestLateRequestLeavesNoEntryInTheQueue(t *testing.T) {
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		for _, cause := range []string{"unanswered", "sent twice"} {
 			t.Run(cause, func(t *testing.T) {
 				nodes := g.Nodes(t, 1)
-				server := pools(t, nodes)[0]
+				server := app.Pools(t, nodes)[0]
 				link := &lateLink{Faulty: pooltest.Wrap(server), copies: cause == "sent twice"}
 				link.FailListen(errors.New("no subscription yet"))
-				holder := closingLocker(t, locker(t, nodes)).NewMutex("lock", longTimeout)
-				lock(t, holder)
-				l := closingLocker(t, redlatch.New(link)).With(mediumTimeout)
+				holder := app.ClosingLocker(t, app.Locker(t, nodes)).NewMutex("lock", app.LongTimeout)
+				app.Lock(t, holder)
+				l := app.ClosingLocker(t, redlatch.New(link)).With(app.MediumTimeout)
 				// A client that knows that the server has wait queues keeps its value after an unanswered request.
-				do(t, nodes[0], "SET", "other", "another's")
-				wantTaken(t, "Lock", l.NewMutex("other", locktest.WithTries(2)).Lock(testContext(t)), 1)
-				do(t, nodes[0], "DEL", "other")
+				admin.Do(t, nodes[0], "SET", "other", "another's")
+				expect.Taken(t, "Lock", l.NewMutex("other", locktest.WithTries(2)).Lock(suite.Context(t)), 1)
+				admin.Do(t, nodes[0], "DEL", "other")
 				waiter := l.NewMutex("lock")
-				done := lockInBackground(t, waiter)
-				eventually(t, "a request is late", func() bool { return link.late.Load() != nil })
+				done := app.LockInBackground(t, waiter)
+				expect.Eventually(t, "a request is late", func() bool { return link.late.Load() != nil })
 				link.FailListen(nil)
 				entries := func() []string {
-					members, err := redis.Strings(do(t, nodes[0], "ZRANGE", queueKey, 0, -1), nil)
-					must(t, err)
+					members, err := redis.Strings(admin.Do(t, nodes[0], "ZRANGE", queueKey, 0, -1), nil)
+					suite.Must(t, err)
 					return members
 				}
-				eventually(t, "the client listens", func() bool {
+				expect.Eventually(t, "the client listens", func() bool {
 					return slices.ContainsFunc(entries(), func(member string) bool { return strings.HasPrefix(member, "redlatch-") })
 				})
-				_, err := server.Ask(testContext(t), *link.late.Load())
-				must(t, err)
+				_, err := server.Ask(suite.Context(t), *link.late.Load())
+				suite.Must(t, err)
 				if got := entries(); len(got) != 2 {
 					t.Fatalf("got the entries %q, want two", got)
 				}
-				unlock(t, holder)
-				must(t, <-done)
-				unlock(t, waiter)
-				nothingLeft(t, nodes)
+				app.Unlock(t, holder)
+				suite.Must(t, <-done)
+				app.Unlock(t, waiter)
+				expect.NothingLeft(t, nodes)
 			})
 		}
 	})

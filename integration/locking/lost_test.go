@@ -1,128 +1,110 @@
-package integration
+package locking
 
 import (
-	"context"
 	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 )
 
-// holderCalls lists the calls that succeed only if the client holds the lock. Unlock comes last, because a lock cannot
-// be extended after Unlock.
-var holderCalls = []struct {
-	name string
-	call func(*redlatch.Mutex) error
-}{
-	{"Valid", locktest.Valid},
-	{"Extend", func(m *redlatch.Mutex) error { return m.Extend(context.Background()) }},
-	{"Unlock", func(m *redlatch.Mutex) error { return m.Unlock(context.Background()) }},
-}
-
 func TestLockThatHasExpired(t *testing.T) {
-	onNodesOf(t, oldestAndNewest, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", shortExpiry)
-		must(t, m.Lock(t.Context()))
-		nothingLeft(t, nodes)
-		eventually(t, "Until has passed", func() bool { return time.Now().After(m.Until()) })
-		wantLost(t, m)
+	suite.OnNodesOf(t, suite.OldestAndNewest, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
+		m := app.Locker(t, nodes).NewMutex("lock", app.ShortExpiry)
+		suite.Must(t, m.Lock(t.Context()))
+		expect.NothingLeft(t, nodes)
+		expect.Eventually(t, "Until has passed", func() bool { return time.Now().After(m.Until()) })
+		expect.Lost(t, m)
 	})
 }
 
 func TestLockWhoseKeyWasDeleted(t *testing.T) {
-	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", longTimeout)
-		lockOnAll(t, m, nodes)
-		all(t, nodes, command("DEL", "lock"))
-		wantLost(t, m)
-		if n := keys(nodes...); n != 0 {
+	suite.OnNodes(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
+		m := app.Locker(t, nodes).NewMutex("lock", app.LongTimeout)
+		app.LockOnAll(t, m, nodes)
+		admin.All(t, nodes, admin.Command("DEL", "lock"))
+		expect.Lost(t, m)
+		if n := admin.KeyCount(nodes...); n != 0 {
 			t.Errorf("got %d keys, want none", n)
 		}
 	})
 }
 
-// wantLost checks that each call in holderCalls returns ErrLost for m.
-func wantLost(t *testing.T, m *redlatch.Mutex) {
-	t.Helper()
-	for _, c := range holderCalls {
-		if err := c.call(m); !errors.Is(err, redlatch.ErrLost) {
-			t.Errorf("%s: got %v, want ErrLost", c.name, err)
-		}
-	}
-}
-
 func TestLockTakenOver(t *testing.T) {
-	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		for _, c := range holderCalls {
-			all(t, nodes, command("DEL", "lock"))
-			m := locker(t, nodes).NewMutex("lock", longTimeout)
-			lockOnAll(t, m, nodes)
-			all(t, nodes, command("SET", "lock", "another's", "PX", 60_000))
-			wantTakenOnQuorum(t, c.name, c.call(m), redlatch.ErrLost, len(nodes))
-			held(t, nodes, "lock", "another's")
+	suite.OnNodes(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
+		for _, c := range expect.HolderCalls {
+			admin.All(t, nodes, admin.Command("DEL", "lock"))
+			m := app.Locker(t, nodes).NewMutex("lock", app.LongTimeout)
+			app.LockOnAll(t, m, nodes)
+			admin.All(t, nodes, admin.Command("SET", "lock", "another's", "PX", 60_000))
+			expect.TakenOnQuorum(t, c.Name, c.Call(m), redlatch.ErrLost, len(nodes))
+			expect.Held(t, nodes, "lock", "another's")
 		}
 	})
 }
 
 func TestLockThatWasNeverLocked(t *testing.T) {
-	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", longTimeout)
-		for _, c := range holderCalls {
-			if err := c.call(m); !errors.Is(err, redlatch.ErrNotHeld) {
-				t.Errorf("%s: got %v, want ErrNotHeld", c.name, err)
+	suite.OnNodes(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
+		m := app.Locker(t, nodes).NewMutex("lock", app.LongTimeout)
+		for _, c := range expect.HolderCalls {
+			if err := c.Call(m); !errors.Is(err, redlatch.ErrNotHeld) {
+				t.Errorf("%s: got %v, want ErrNotHeld", c.Name, err)
 			}
 		}
-		wantNothingSent(t, nodes)
+		expect.NothingSent(t, nodes)
 	})
 }
 
 func TestLockThatWasUnlocked(t *testing.T) {
-	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", longTimeout)
-		lockOnAll(t, m, nodes)
-		unlock(t, m)
-		nothingLeft(t, nodes)
+	suite.OnNodes(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
+		m := app.Locker(t, nodes).NewMutex("lock", app.LongTimeout)
+		app.LockOnAll(t, m, nodes)
+		app.Unlock(t, m)
+		expect.NothingLeft(t, nodes)
 		if err := m.Extend(t.Context()); !errors.Is(err, redlatch.ErrNotHeld) {
 			t.Errorf("Extend: got %v, want ErrNotHeld", err)
 		}
 		if err := m.Unlock(t.Context()); !errors.Is(err, redlatch.ErrNotHeld) {
 			t.Errorf("Unlock: got %v, want ErrNotHeld", err)
 		}
-		if n := keys(nodes...); n != 0 {
+		if n := admin.KeyCount(nodes...); n != 0 {
 			t.Errorf("got %d keys, want none", n)
 		}
 	})
 }
 
 func TestExtendRepairsNode(t *testing.T) {
-	onNodesOf(t, oldestAndNewest, threeAndFive, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", longTimeout)
-		lockOnAll(t, m, nodes)
-		all(t, nodes[:len(nodes)/2], command("DEL", "lock"))
-		extend(t, m)
-		held(t, nodes, "lock", m.Value())
-		unlock(t, m)
-		nothingLeft(t, nodes)
+	suite.OnNodesOf(t, suite.OldestAndNewest, suite.ThreeAndFive, func(t *testing.T, nodes []*servers.Server) {
+		m := app.Locker(t, nodes).NewMutex("lock", app.LongTimeout)
+		app.LockOnAll(t, m, nodes)
+		admin.All(t, nodes[:len(nodes)/2], admin.Command("DEL", "lock"))
+		app.Extend(t, m)
+		expect.Held(t, nodes, "lock", m.Value())
+		app.Unlock(t, m)
+		expect.NothingLeft(t, nodes)
 	})
 }
 
 // If the key of a lock contains a Redis list instead of a string, each call returns the server's error.
 func TestKeyOfAnotherType(t *testing.T) {
-	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		all(t, nodes, command("RPUSH", "lock", "element"))
-		l := locker(t, nodes)
+	suite.OnNodes(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
+		admin.All(t, nodes, admin.Command("RPUSH", "lock", "element"))
+		l := app.Locker(t, nodes)
 
-		wantWrongType(t, "TryLock", l.NewMutex("lock", longTimeout).TryLock(t.Context()))
-		wantWrongType(t, "Lock", l.NewMutex("lock", longTimeout, locktest.WithTries(2), locktest.WithRetryDelay(0)).Lock(t.Context()))
-		for _, c := range holderCalls {
-			wantWrongType(t, c.name, c.call(l.NewMutex("lock", longTimeout, redlatch.WithValue("value"))))
+		wantWrongType(t, "TryLock", l.NewMutex("lock", app.LongTimeout).TryLock(t.Context()))
+		wantWrongType(t, "Lock", l.NewMutex("lock", app.LongTimeout, locktest.WithTries(2), locktest.WithRetryDelay(0)).Lock(t.Context()))
+		for _, c := range expect.HolderCalls {
+			wantWrongType(t, c.Name, c.Call(l.NewMutex("lock", app.LongTimeout, redlatch.WithValue("value"))))
 		}
 		for _, s := range nodes {
-			if kind := do(t, s, "TYPE", "lock"); kind != "list" {
+			if kind := admin.Do(t, s, "TYPE", "lock"); kind != "list" {
 				t.Errorf("got a key of type %v, want the original list", kind)
 			}
 		}

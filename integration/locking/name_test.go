@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"strings"
@@ -6,6 +6,10 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 )
@@ -25,45 +29,45 @@ func TestOddNames(t *testing.T) {
 		{"one megabyte", strings.Repeat("m", 1<<20)},
 		{"an inline cmd", "FLUSHALL"},
 	}
-	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		l := locker(t, nodes)
+	suite.OnNodes(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
+		l := app.Locker(t, nodes)
 		for _, n := range names {
 			what, name := n.what, n.name
-			m := l.NewMutex(name, longTimeout)
+			m := l.NewMutex(name, app.LongTimeout)
 			if m.Name() != name {
 				t.Errorf("%s: got name %.40q", what, m.Name())
 			}
-			lockOnAll(t, m, nodes)
-			if sum := keys(nodes...); sum != len(nodes) {
+			app.LockOnAll(t, m, nodes)
+			if sum := admin.KeyCount(nodes...); sum != len(nodes) {
 				t.Errorf("%s: got %d keys, want one on each node", what, sum)
 			}
-			wantTaken(t, what, l.NewMutex(name, longTimeout).TryLock(t.Context()), len(nodes))
+			expect.Taken(t, what, l.NewMutex(name, app.LongTimeout).TryLock(t.Context()), len(nodes))
 			if err := locktest.Valid(m); err != nil {
 				t.Errorf("%s: Valid: %v", what, err)
 			}
-			extend(t, m)
-			unlock(t, m)
-			nothingLeft(t, nodes)
+			app.Extend(t, m)
+			app.Unlock(t, m)
+			expect.NothingLeft(t, nodes)
 		}
 	})
 }
 
 func TestNamesThatDifferInOneByte(t *testing.T) {
-	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		l := locker(t, nodes)
-		one, other := l.NewMutex("a\x00", longTimeout), l.NewMutex("a", longTimeout)
-		lock(t, one)
-		lock(t, other)
-		held(t, nodes, "a\x00", one.Value())
-		held(t, nodes, "a", other.Value())
-		unlock(t, one)
-		eventually(t, "one key on every node", func() bool { return keys(nodes...) == len(nodes) })
+	suite.OnNodes(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
+		l := app.Locker(t, nodes)
+		one, other := l.NewMutex("a\x00", app.LongTimeout), l.NewMutex("a", app.LongTimeout)
+		app.Lock(t, one)
+		app.Lock(t, other)
+		expect.Held(t, nodes, "a\x00", one.Value())
+		expect.Held(t, nodes, "a", other.Value())
+		app.Unlock(t, one)
+		expect.Eventually(t, "one key on every node", func() bool { return admin.KeyCount(nodes...) == len(nodes) })
 		for _, s := range nodes {
 			if value, err := redis.String(s.Do("GET", "a")); err != nil || value != other.Value() {
 				t.Errorf("got %q, %v, want the other lock's value", value, err)
 			}
 		}
-		unlock(t, other)
-		nothingLeft(t, nodes)
+		app.Unlock(t, other)
+		expect.NothingLeft(t, nodes)
 	})
 }

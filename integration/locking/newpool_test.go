@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"reflect"
@@ -13,6 +13,7 @@ import (
 	"github.com/redis/rueidis"
 	"github.com/redis/rueidis/rueidiscompat"
 
+	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
 	"github.com/redlatch/redlatch/pool"
@@ -29,14 +30,14 @@ import (
 func TestSharedClient(t *testing.T) {
 	addr := pooltest.NewServer(t).Addr()
 	v9 := goredis9.NewClient(&goredis9.Options{Addr: addr})
-	closeAfter(t, v9)
+	app.CloseAfter(t, v9)
 	v8 := goredis8.NewClient(&goredis8.Options{Addr: addr})
-	closeAfter(t, v8)
+	app.CloseAfter(t, v8)
 	cluster := goredis8.NewClusterClient(&goredis8.ClusterOptions{Addrs: []string{addr}})
-	closeAfter(t, cluster)
+	app.CloseAfter(t, cluster)
 	ring := goredis8.NewRing(&goredis8.RingOptions{})
-	closeAfter(t, ring)
-	r, redigo := rueidisOf(t, addr), new(redis.Pool)
+	app.CloseAfter(t, ring)
+	r, redigo := app.RueidisOf(t, addr), new(redis.Pool)
 	type wrapper struct{ goredis9.UniversalClient }
 	type hooked struct{ rueidis.Client }
 	type redigoWrapper struct{ *redis.Pool }
@@ -54,11 +55,11 @@ func TestSharedClient(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, p := range pools {
-				drivertest.WantShared(t, nodeOf(pools[0]), nodeOf(p))
+				drivertest.WantShared(t, app.NodeOf(pools[0]), app.NodeOf(p))
 			}
 		})
 	}
-	drivertest.WantNotifications(t, "wrapped adapter", nodeOf(dropinrueidis.NewPool(prefixingAdapter{rueidiscompat.NewAdapter(hooked{r})})))
+	drivertest.WantNotifications(t, "wrapped adapter", app.NodeOf(dropinrueidis.NewPool(prefixingAdapter{rueidiscompat.NewAdapter(hooked{r})})))
 
 	// The pools of the original redsync use UnwrapAny.
 	for _, test := range []struct {
@@ -81,10 +82,10 @@ func TestSharedClient(t *testing.T) {
 func BenchmarkNewPool(b *testing.B) {
 	addr := pooltest.NewServer(b).Addr()
 	client := goredis9.NewClient(&goredis9.Options{Addr: addr})
-	closeAfter(b, client)
+	app.CloseAfter(b, client)
 	cluster := goredis9.NewClusterClient(&goredis9.ClusterOptions{Addrs: []string{addr}})
-	closeAfter(b, cluster)
-	adapter, redigo := rueidiscompat.NewAdapter(rueidisOf(b, addr)), new(redis.Pool)
+	app.CloseAfter(b, cluster)
+	adapter, redigo := rueidiscompat.NewAdapter(app.RueidisOf(b, addr)), new(redis.Pool)
 	type wrapper struct{ goredis9.UniversalClient }
 
 	b.Run("redsync", func(b *testing.B) {

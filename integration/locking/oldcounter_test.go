@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"fmt"
@@ -7,6 +7,9 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -17,9 +20,9 @@ const oldToken uint64 = 8_000_000_000_000_000
 // acquireWithToken acquires a free lock, and returns its token. The request must be able to use the wait queue.
 func acquireWithToken(t *testing.T, p pool.Pool, name string) uint64 {
 	t.Helper()
-	req := fencedAndGuarded
+	req := app.FencedAndGuarded
 	req.Name, req.Guard, req.Wait = name, 0, true
-	a, err := p.Ask(testContext(t), req)
+	a, err := p.Ask(suite.Context(t), req)
 	if err != nil || a.State != pool.Yes || a.Fence == 0 || a.Place != pool.Joined {
 		t.Fatalf("%s: got %+v, %v, want yes, with a token and a wait queue", name, a, err)
 	}
@@ -29,25 +32,25 @@ func acquireWithToken(t *testing.T, p pool.Pool, name string) uint64 {
 // The documented permissions cover the old counter of a name only if the name has a hash tag. Other names must still
 // receive tokens, and must not change how the covered names are served.
 func TestOldCounterWithDocumentedPermissions(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		sites := [][]*servers.Server{g.Nodes(t, 1)}
 		if !testing.Short() {
 			sites = append(sites, g.Cluster(t, 3))
 		}
 		for _, nodes := range sites {
 			s := nodes[0] // has slot 0, which is that of the tag {06S}
-			setUserInGuide(t, nodes...)
-			p := poolsOfUser(t, []string{s.Addr()}, "")["rueidis"]
+			admin.SetUserInGuide(t, nodes...)
+			p := app.PoolsOfUser(t, []string{s.Addr()}, "")["rueidis"]
 			const name, key = "nightly-{06S}", "nightly-{06S}:redlatch-fence"
-			do(t, s, "SET", key, fmt.Sprint(oldToken, " b1"), "EX", 3600)
-			do(t, s, "ACL", "LOG", "RESET")
+			admin.Do(t, s, "SET", key, fmt.Sprint(oldToken, " b1"), "EX", 3600)
+			admin.Do(t, s, "ACL", "LOG", "RESET")
 
 			acquireWithToken(t, p, "nightly-denied")
 			if token := acquireWithToken(t, p, name); token != oldToken+1 {
 				t.Errorf("got the token %d, want %d", token, oldToken+1)
 			}
 			stored, err := redis.String(s.Do("GET", key))
-			if ttl := timeToLive(t, s, key); stored != fmt.Sprint(oldToken+1, " b1") || err != nil || ttl <= 0 {
+			if ttl := admin.TimeToLive(t, s, key); stored != fmt.Sprint(oldToken+1, " b1") || err != nil || ttl <= 0 {
 				t.Errorf("the old counter is %q, %v, and lasts %v; want the new token and an expiry", stored, err, ttl)
 			}
 			log, err := s.Do("ACL", "LOG")

@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"context"
@@ -7,6 +7,10 @@ import (
 	"testing"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -14,9 +18,9 @@ import (
 // wantPass checks that the release of each of two permits removes a waiting client from the queue, for an offer.
 func wantPass(t *testing.T, p pool.Pool, name string) {
 	ask := func(req pool.Request) pool.Answer {
-		req.Timeout, req.Expiry = testTimeout, 10*testTimeout
-		a, err := p.Ask(testContext(t), req)
-		must(t, err)
+		req.Timeout, req.Expiry = suite.Timeout, 10*suite.Timeout
+		a, err := p.Ask(suite.Context(t), req)
+		suite.Must(t, err)
 		return a
 	}
 	for permit := range 2 {
@@ -35,19 +39,19 @@ func wantPass(t *testing.T, p pool.Pool, name string) {
 }
 
 func TestReleaseOffersItsPermitOnACluster(t *testing.T) {
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		nodes := g.Cluster(t, 2)
-		setUserInGuide(t, nodes...)
+		admin.SetUserInGuide(t, nodes...)
 		addrs := []string{nodes[0].Addr(), nodes[1].Addr()}
-		pools := poolsOfUser(t, addrs, "")
-		for _, driver := range clusterDrivers {
+		pools := app.PoolsOfUser(t, addrs, "")
+		for _, driver := range app.ClusterDrivers {
 			wantPass(t, pools[driver], "nightly-"+driver)
 			wantPass(t, pools[driver], "nightly-{tag}"+driver)
 		}
 		for driver, p := range prefixHook(fixedPrefix).pools(t, addrs) {
 			wantPass(t, p, "{tag}"+driver)
 		}
-		nothingLeft(t, nodes)
+		expect.NothingLeft(t, nodes)
 	})
 }
 
@@ -55,59 +59,59 @@ func TestReleaseOffersItsPermitOnACluster(t *testing.T) {
 func sharePermits(t *testing.T, lockers []*redlatch.Locker, name string) {
 	var inUse [2]sync.Mutex
 	work := func(ctx context.Context) error { return exclusively(&inUse[redlatch.Permit(ctx)]) }
-	must(t, concurrently(len(lockers), func(i int) (err error) {
+	suite.Must(t, suite.Concurrently(len(lockers), func(i int) (err error) {
 		for n := 0; n < 5 && err == nil; n++ {
-			err = lockers[i].Do(testContext(t), name, work, longTimeout, redlatch.WithPermits(2))
+			err = lockers[i].Do(suite.Context(t), name, work, app.LongTimeout, redlatch.WithPermits(2))
 		}
 		return err
 	}))
 }
 
 func TestPermitsInAMovingSlot(t *testing.T) {
-	skipIfShort(t)
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.SkipIfShort(t)
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		const prefix = "nightly-{06S}" // the hash slot of the tag is 0, which belongs to the first server
 		nodes := g.Cluster(t, 2)
-		setUserInGuide(t, nodes...)
-		pools := poolsOfUser(t, []string{nodes[0].Addr(), nodes[1].Addr()}, "")
+		admin.SetUserInGuide(t, nodes...)
+		pools := app.PoolsOfUser(t, []string{nodes[0].Addr(), nodes[1].Addr()}, "")
 		var lockers []*redlatch.Locker
 		var held []*redlatch.Mutex
-		for _, driver := range clusterDrivers {
-			l := closingLocker(t, redlatch.New(pools[driver]))
+		for _, driver := range app.ClusterDrivers {
+			l := app.ClosingLocker(t, redlatch.New(pools[driver]))
 			lockers = append(lockers, l)
 			for range 2 {
-				m := l.NewMutex(prefix+driver, longTimeout, redlatch.WithPermits(2))
-				lock(t, m)
+				m := l.NewMutex(prefix+driver, app.LongTimeout, redlatch.WithPermits(2))
+				app.Lock(t, m)
 				held = append(held, m)
 			}
 		}
-		must(t, nodes[0].MoveSlot(0, nodes[1], 10, sync.OnceFunc(func() {
+		suite.Must(t, nodes[0].MoveSlot(0, nodes[1], 10, sync.OnceFunc(func() {
 			for _, m := range held {
-				unlock(t, m)
+				app.Unlock(t, m)
 			}
 			sharePermits(t, lockers, prefix)
 		})))
-		for _, driver := range clusterDrivers {
+		for _, driver := range app.ClusterDrivers {
 			sharePermits(t, lockers, prefix+driver)
 		}
 	})
 }
 
 func TestPermitIsReleasedAfterItsQueueWasDenied(t *testing.T) {
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		nodes := g.Nodes(t, 1)
-		setUserInGuide(t, nodes...)
+		admin.SetUserInGuide(t, nodes...)
 		var held []*redlatch.Mutex
-		for driver, p := range poolsOfUser(t, []string{nodes[0].Addr()}, "") {
-			m := closingLocker(t, redlatch.New(p)).NewMutex(fmt.Sprintf("nightly-%s.", driver), longTimeout, redlatch.WithPermits(2))
-			lock(t, m)
+		for driver, p := range app.PoolsOfUser(t, []string{nodes[0].Addr()}, "") {
+			m := app.ClosingLocker(t, redlatch.New(p)).NewMutex(fmt.Sprintf("nightly-%s.", driver), app.LongTimeout, redlatch.WithPermits(2))
+			app.Lock(t, m)
 			held = append(held, m)
 		}
-		eventually(t, "no offers", func() bool { return len(do(t, nodes[0], "KEYS", "*:offers").([]any)) == 0 })
-		setUser(t, nodes[0], "locks", "resetkeys", "~*.", "~*:permit:1", "~*:queue")
+		expect.Eventually(t, "no offers", func() bool { return len(admin.Do(t, nodes[0], "KEYS", "*:offers").([]any)) == 0 })
+		admin.SetUser(t, nodes[0], "locks", "resetkeys", "~*.", "~*:permit:1", "~*:queue")
 		for _, m := range held {
-			unlock(t, m)
+			app.Unlock(t, m)
 		}
-		nothingLeft(t, nodes)
+		expect.NothingLeft(t, nodes)
 	})
 }

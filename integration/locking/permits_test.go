@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"context"
@@ -12,6 +12,10 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -31,7 +35,7 @@ func (u setupUser) seekers() (members []string) {
 		for _, key := range keys {
 			if strings.HasSuffix(key, ":permits") {
 				found, err := redis.Strings(u.nodes[i].Do("ZRANGE", u.prefix+key, 0, -1))
-				must(u.T, err)
+				suite.Must(u.T, err)
 				members = append(members, found...)
 			}
 		}
@@ -47,16 +51,16 @@ func (u setupUser) usePermits() {
 	var taken []string
 	for range holders {
 		held, err := u.a.Hold(u.ctx, "export", three)
-		must(u.T, err)
+		suite.Must(u.T, err)
 		defer held.Release()
 		permit := redlatch.Permit(held.Context())
 		holders[permit], taken = held, append(taken, u.permitKey(permit))
 		u.wantKeys(taken...)
 	}
-	u.wantTaken("a fourth permit", u.b.Do(u.ctx, "export", noWork, three, redlatch.WithNoWait()))
-	u.wantTaken("the plain lock", u.b.Do(u.ctx, "export", noWork, redlatch.WithNoWait()))
+	u.wantTaken("a fourth permit", u.b.Do(u.ctx, "export", app.NoWork, three, redlatch.WithNoWait()))
+	u.wantTaken("the plain lock", u.b.Do(u.ctx, "export", app.NoWork, redlatch.WithNoWait()))
 
-	hook, waits := waitingHook()
+	hook, waits := app.WaitingHook()
 	waiter := u.b.NewMutex("export", three, hook)
 	done := make(chan error, 1)
 	go func() { done <- waiter.Lock(u.ctx) }()
@@ -66,18 +70,18 @@ func (u setupUser) usePermits() {
 		u.Fatalf("a fourth permit: got %v, want the call to wait", err)
 	}
 	if u.hasHelperKeys() {
-		eventually(u, "the client is in the wait queue, and listens if it may", func() bool {
+		expect.Eventually(u, "the client is in the wait queue, and listens if it may", func() bool {
 			members := u.seekers()
 			return len(members) > 0 && !slices.ContainsFunc(members, func(m string) bool { return strings.HasPrefix(m, " ") != u.polls })
 		})
 	}
-	must(u.T, holders[2].Release())
-	must(u.T, <-done)
+	suite.Must(u.T, holders[2].Release())
+	suite.Must(u.T, <-done)
 	if waiter.Permit() != 2 {
 		u.Errorf("got the permit %d, want the released permit 2", waiter.Permit())
 	}
 	u.wantGreaterToken(waiter.Fence(), redlatch.FenceOf(holders[2].Context(), "export"))
-	must(u.T, errors.Join(waiter.Unlock(u.ctx), holders[0].Release(), holders[1].Release()))
+	suite.Must(u.T, errors.Join(waiter.Unlock(u.ctx), holders[0].Release(), holders[1].Release()))
 
 	var inUse [3]sync.Mutex
 	u.crowd(6, func(_ int, l *redlatch.Locker) error {
@@ -101,13 +105,13 @@ func exclusively(mutexes ...*sync.Mutex) error {
 
 // A replica must not keep a wait queue for permits, or report that they are free.
 func TestPermitsOnAReplica(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		nodes := g.Nodes(t, 1)
-		do(t, nodes[0], "REPLICAOF", "127.0.0.1", "1") // no server listens on this address
+		admin.Do(t, nodes[0], "REPLICAOF", "127.0.0.1", "1") // no server listens on this address
 		defer nodes[0].Promote()
 		for _, leave := range []bool{false, true} {
-			a, err := pools(t, nodes)[0].Ask(testContext(t), pool.Request{
-				Op: pool.Check, Name: "lock", Value: "v", Timeout: testTimeout, Permits: &pool.PermitRequest{Permits: 2, Count: 2, Leave: leave},
+			a, err := app.Pools(t, nodes)[0].Ask(suite.Context(t), pool.Request{
+				Op: pool.Check, Name: "lock", Value: "v", Timeout: suite.Timeout, Permits: &pool.PermitRequest{Permits: 2, Count: 2, Leave: leave},
 			})
 			if refusal := new(pool.ServerError); !errors.As(err, &refusal) || !strings.HasPrefix(refusal.Message, "READONLY ") {
 				t.Errorf("got %+v, %v, want READONLY", a, err)
@@ -118,28 +122,28 @@ func TestPermitsOnAReplica(t *testing.T) {
 
 // A server with full memory grants no permits, but releases them. A waiting client succeeds when memory is free again.
 func TestPermitsWithFullMemory(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		nodes := g.Nodes(t, 1)
-		l := closingLocker(t, locker(t, nodes)).With(longTimeout, redlatch.WithPermits(2))
+		l := app.ClosingLocker(t, app.Locker(t, nodes)).With(app.LongTimeout, redlatch.WithPermits(2))
 		holder := l.NewMutex("lock")
-		lock(t, holder)
-		do(t, nodes[0], "CONFIG", "SET", "maxmemory", "1")
-		if err := l.NewMutex("lock").TryLock(testContext(t)); !errors.Is(err, redlatch.ErrNoQuorum) || !strings.Contains(err.Error(), "OOM") {
+		app.Lock(t, holder)
+		admin.Do(t, nodes[0], "CONFIG", "SET", "maxmemory", "1")
+		if err := l.NewMutex("lock").TryLock(suite.Context(t)); !errors.Is(err, redlatch.ErrNoQuorum) || !strings.Contains(err.Error(), "OOM") {
 			t.Errorf("TryLock: got %v, want ErrNoQuorum because of OOM", err)
 		}
-		unlock(t, holder)
-		nothingLeft(t, nodes)
-		hook, waits := waitingHook()
+		app.Unlock(t, holder)
+		expect.NothingLeft(t, nodes)
+		hook, waits := app.WaitingHook()
 		waiter := l.NewMutex("lock", hook)
-		done := lockInBackground(t, waiter)
+		done := app.LockInBackground(t, waiter)
 		select {
 		case <-waits:
 		case err := <-done:
 			t.Fatalf("Lock: got %v, want it to wait", err)
 		}
-		do(t, nodes[0], "CONFIG", "SET", "maxmemory", "0")
-		must(t, <-done)
-		unlock(t, waiter)
-		nothingLeft(t, nodes)
+		admin.Do(t, nodes[0], "CONFIG", "SET", "maxmemory", "0")
+		suite.Must(t, <-done)
+		app.Unlock(t, waiter)
+		expect.NothingLeft(t, nodes)
 	})
 }

@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	rueidisclient "github.com/redis/rueidis"
 	"github.com/valkey-io/valkey-go"
 
+	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
 	"github.com/redlatch/redlatch/pool/redigo"
@@ -43,14 +44,14 @@ func rewrite[T any](ctx context.Context, h prefixHook, args []T) (first int) {
 func (h prefixHook) pools(t *testing.T, addrs []string) map[string]pool.Pool {
 	g := goredisOfUser(t, addrs)
 	g.AddHook(h)
-	r := newRueidis(t, rueidisclient.ClientOption{InitAddress: addrs, Username: "locks", Password: "password"})
-	v := newValkey(t, valkey.ClientOption{InitAddress: addrs, Username: "locks", Password: "password"})
+	r := app.NewRueidis(t, rueidisclient.ClientOption{InitAddress: addrs, Username: "locks", Password: "password"})
+	v := app.NewValkey(t, valkey.ClientOption{InitAddress: addrs, Username: "locks", Password: "password"})
 	pools := map[string]pool.Pool{
 		"go-redis 9": goredis.NewPool(g), batchingDriver: goredis.NewBatchingPool(g),
 		"rueidis": rueidis.NewPool(hookedRueidis{r, h}), "valkey-go": valkeygo.NewPool(hookedValkey{v, h}),
 	}
 	if len(addrs) == 1 {
-		pools["redigo"] = redigo.NewPool(&hookedRedigo{closing(t, &redis.Pool{MaxIdle: 10, Dial: func() (redis.Conn, error) {
+		pools["redigo"] = redigo.NewPool(&hookedRedigo{app.Closing(t, &redis.Pool{MaxIdle: 10, Dial: func() (redis.Conn, error) {
 			return redis.Dial("tcp", addrs[0], redis.DialUsername("locks"), redis.DialPassword("password"))
 		}}), h})
 	}

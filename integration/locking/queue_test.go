@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"context"
@@ -14,6 +14,10 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/redigo"
@@ -33,7 +37,7 @@ const queueKey = "lock:redlatch:{lock}:queue"
 // onQueue runs the test on a server of every image. When the test begins, the client "holder" has the lock.
 func onQueue(t *testing.T, test func(q queue)) {
 	t.Helper()
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
 		q := queue{t, s, reservingPool(t, s), "lock"}
 		q.want(pool.Yes, q.acquire("holder", nil))
@@ -44,7 +48,7 @@ func onQueue(t *testing.T, test func(q queue)) {
 // ask sends a request for the lock to the node, and returns the answer; an error ends the test.
 func (q queue) ask(req pool.Request) pool.Answer {
 	q.t.Helper()
-	req.Name, req.Expiry, req.Timeout = q.name, time.Minute, testTimeout
+	req.Name, req.Expiry, req.Timeout = q.name, time.Minute, suite.Timeout
 	a, err := q.node.Ask(context.Background(), req)
 	if err != nil {
 		q.t.Fatalf("%v by %q: %v", req.Op, req.Value, err)
@@ -102,7 +106,7 @@ func (q queue) wantMembers(want ...string) {
 	if err != nil || !slices.Equal(got, want) {
 		q.t.Errorf("got the queue %q, %v, want %q", got, err, want)
 	}
-	if ttl := timeToLive(q.t, q.server, queueKey); len(want) > 0 && (ttl <= 0 || ttl > pool.QueueTTL) {
+	if ttl := admin.TimeToLive(q.t, q.server, queueKey); len(want) > 0 && (ttl <= 0 || ttl > pool.QueueTTL) {
 		q.t.Errorf("the queue expires in %v, want %v", ttl, pool.QueueTTL)
 	}
 }
@@ -110,7 +114,7 @@ func (q queue) wantMembers(want ...string) {
 // wantReserved checks that the key is reserved for the client with the given value.
 func (q queue) wantReserved(value string) {
 	q.t.Helper()
-	ttl := timeToLive(q.t, q.server, q.name)
+	ttl := admin.TimeToLive(q.t, q.server, q.name)
 	got, err := redis.String(q.server.Do("GET", q.name))
 	if err != nil || got != value || ttl <= time.Minute {
 		q.t.Errorf("the key is reserved for %q, for %v, %v, want %q, for longer than a minute", got, ttl, err, value)
@@ -120,7 +124,7 @@ func (q queue) wantReserved(value string) {
 // wantFree checks that the key is not reserved.
 func (q queue) wantFree() {
 	q.t.Helper()
-	if got := do(q.t, q.server, "EXISTS", q.name); got != int64(0) {
+	if got := admin.Do(q.t, q.server, "EXISTS", q.name); got != int64(0) {
 		q.t.Error("the key is reserved, want a free lock")
 	}
 }
@@ -154,7 +158,7 @@ func reservingPool(t *testing.T, s *servers.Server, options ...redis.DialOption)
 		conn, err := net.Dial(network, addr)
 		return reservingConn{conn}, err
 	}))
-	return redigo.NewPool(closing(t, &redis.Pool{
+	return redigo.NewPool(app.Closing(t, &redis.Pool{
 		MaxIdle: 10,
 		Dial:    func() (redis.Conn, error) { return redis.Dial("tcp", s.Addr(), options...) },
 	}))
@@ -177,8 +181,8 @@ func (q queue) listen(inbox string) <-chan string {
 	case <-subscribed:
 	case err := <-done:
 		q.t.Fatalf("Listen: %v", err)
-	case <-time.After(testTimeout):
-		q.t.Fatalf("the subscription has not begun after %v", testTimeout)
+	case <-time.After(suite.Timeout):
+		q.t.Fatalf("the subscription has not begun after %v", suite.Timeout)
 	}
 	return notifications
 }
@@ -190,8 +194,8 @@ func (q queue) wantNotification(notifications <-chan string, want string) {
 		if got != want {
 			q.t.Errorf("got a notification for %q, want %q", got, want)
 		}
-	case <-time.After(testTimeout):
-		q.t.Fatalf("got no notification for %q after %v", want, testTimeout)
+	case <-time.After(suite.Timeout):
+		q.t.Fatalf("got no notification for %q after %v", want, suite.Timeout)
 	}
 }
 
@@ -211,21 +215,21 @@ func TestQueueIsOrderedByWaitingTime(t *testing.T) {
 			q.want(pool.Yes, q.release(owner, nil))
 			q.wantFree()
 			q.want(pool.Yes, q.acquire(next, func(req *pool.Request) { req.Again = true }))
-			if ttl := timeToLive(t, q.server, q.name); ttl > time.Minute {
+			if ttl := admin.TimeToLive(t, q.server, q.name); ttl > time.Minute {
 				t.Errorf("got time to live %v, want at most a minute", ttl)
 			}
 			owner = next
 		}
 		q.want(pool.Yes, q.release(owner, nil))
-		nothingLeft(t, []*servers.Server{q.server})
+		expect.NothingLeft(t, []*servers.Server{q.server})
 	})
 }
 
 // The server reserves the lock for a polling client that has announced its next poll, until that time.
 func TestQueueReservesForAnAnnouncedPoll(t *testing.T) {
 	onQueue(t, func(q queue) {
-		eventually(t, "a release comes before the announced poll", func() bool {
-			do(t, q.server, "SET", q.name, "holder", "PX", 60000)
+		expect.Eventually(t, "a release comes before the announced poll", func() bool {
+			admin.Do(t, q.server, "SET", q.name, "holder", "PX", 60000)
 			q.acquire("a", func(req *pool.Request) { req.Again, req.Waited, req.PollsWithin = true, time.Hour, time.Second })
 			q.want(pool.Yes, q.release("holder", nil))
 			a := q.ask(pool.Request{Op: pool.Check, Value: "a"})
@@ -251,7 +255,7 @@ func TestReleaseToNamedClient(t *testing.T) {
 			}
 			owner = test.receiver
 		}
-		nothingLeft(t, []*servers.Server{q.server})
+		expect.NothingLeft(t, []*servers.Server{q.server})
 	})
 }
 
@@ -283,7 +287,7 @@ func TestQueueNotifiesListeners(t *testing.T) {
 func TestQueueSkipsEndedProcesses(t *testing.T) {
 	onQueue(t, func(q queue) {
 		notifications := q.listen("in")
-		addEnded := func(value string) { do(t, q.server, "ZADD", queueKey, 1, "ended "+value) }
+		addEnded := func(value string) { admin.Do(t, q.server, "ZADD", queueKey, 1, "ended "+value) }
 		addEnded("1")
 		q.join("a", "in", time.Minute)
 		q.retry("a", "in", true, 1)
@@ -296,7 +300,7 @@ func TestQueueSkipsEndedProcesses(t *testing.T) {
 		addEnded("4")
 		// The client in req.Next was never in the queue.
 		q.want(pool.Yes, q.release("a", func(req *pool.Request) { req.Next = "ended 0" }))
-		nothingLeft(t, []*servers.Server{q.server})
+		expect.NothingLeft(t, []*servers.Server{q.server})
 	})
 }
 
@@ -318,7 +322,7 @@ func TestClientsLeaveQueue(t *testing.T) {
 		q.want(pool.Yes, q.release("holder", nil))
 		q.want(pool.Yes, q.ask(pool.Request{Op: pool.Release, Value: "a", Again: true, Inbox: "in"}))
 		q.want(pool.Absent, q.ask(pool.Request{Op: pool.Release, Value: "a", Again: true, Inbox: "in"}))
-		nothingLeft(t, []*servers.Server{q.server})
+		expect.NothingLeft(t, []*servers.Server{q.server})
 	})
 }
 
@@ -334,7 +338,7 @@ func TestFirstClientLeavesQueue(t *testing.T) {
 		leave := func(value string, want pool.State, more counts) {
 			t.Helper()
 			q.release("another", nil) // makes the server load the script
-			do(t, q.server, "CONFIG", "RESETSTAT")
+			admin.Do(t, q.server, "CONFIG", "RESETSTAT")
 			q.want(want, q.ask(pool.Request{Op: pool.Release, Value: value, Again: true, HandOver: want == pool.Yes, Inbox: "in"}))
 			wanted := counts{"evalsha": 1, "get": 1, "zrange": 2, "zrem": 1}
 			if want != pool.Yes {
@@ -347,7 +351,7 @@ func TestFirstClientLeavesQueue(t *testing.T) {
 		leave("another", pool.Other, nil)
 		leave("a", pool.Other, counts{"publish": 1})
 		q.wantNotification(notifications, "c")
-		do(t, q.server, "ZADD", queueKey, 1, "in holder")
+		admin.Do(t, q.server, "ZADD", queueKey, 1, "in holder")
 		leave("holder", pool.Yes, counts{"zrange": 3, "zrem": 2, "publish": 1, "set": 1})
 		q.wantNotification(notifications, "c")
 		q.wantReserved("c")
@@ -357,15 +361,15 @@ func TestFirstClientLeavesQueue(t *testing.T) {
 		if n := len(notifications); n > 0 {
 			t.Errorf("got %d more notifications, want none", n)
 		}
-		nothingLeft(t, []*servers.Server{q.server})
+		expect.NothingLeft(t, []*servers.Server{q.server})
 	})
 }
 
 // The names of locks and the values of clients can contain any bytes.
 func TestQueueWithOddNames(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
-		q := queue{t: t, server: s, node: redigo.NewPool(redigoPool(t, s))}
+		q := queue{t: t, server: s, node: redigo.NewPool(app.RedigoPool(t, s))}
 		notifications := q.listen("in%S*")
 		values := []string{" ", "  two  spaces ", "a\x00b\x00", "\r\n$3\r\n", "\xff\xfe\x80", "%s%d", "鍵"}
 		for _, q.name = range []string{"two spaces", "{a}{b}} {c", "a\x00b", "a\r\n", "\xff\xfe", "鍵", "*?[a]\\"} {
@@ -396,7 +400,7 @@ func TestQueueWithOddNames(t *testing.T) {
 			}
 			q.want(pool.Yes, q.release("holder", nil))
 		}
-		nothingLeft(t, []*servers.Server{s})
+		expect.NothingLeft(t, []*servers.Server{s})
 	})
 }
 
@@ -408,7 +412,7 @@ func TestQueueNeedsFewCommands(t *testing.T) {
 		q.want(pool.Yes, q.release("holder", nil))
 		q.wantNotification(notifications, "a")
 		q.want(pool.Yes, q.acquire("a", nil))
-		do(t, q.server, "CONFIG", "RESETSTAT")
+		admin.Do(t, q.server, "CONFIG", "RESETSTAT")
 
 		q.join("b", "in", 0)
 		wantCounts(q.t, q.server, "joining", counts{"evalsha": 1, "get": 1, "set": 1, "pubsub|numsub": 1, "pttl": 2, "time": 1, "zadd": 1, "pexpire": 1})
@@ -423,7 +427,7 @@ func TestQueueNeedsFewCommands(t *testing.T) {
 // withPermissions returns a copy of q that connects as a Redis user with the given permissions.
 func (q queue) withPermissions(rules ...any) queue {
 	q.t.Helper()
-	setUser(q.t, q.server, "limited", append([]any{"reset", "on", "nopass"}, rules...)...)
+	admin.SetUser(q.t, q.server, "limited", append([]any{"reset", "on", "nopass"}, rules...)...)
 	q.node = reservingPool(q.t, q.server, redis.DialUsername("limited"), redis.DialPassword("any"))
 	return q
 }
@@ -446,7 +450,7 @@ func TestQueueWithoutPermissions(t *testing.T) {
 			{[]any{"~*", "resetchannels", "+@all"}, true, false},
 			{[]any{"~*", "&*", "+@all", "-pubsub", "-pttl", "-zrange", "-zrank"}, true, true},
 		} {
-			if !enforces(q.server, test.rules) {
+			if !admin.Enforces(q.server, test.rules) {
 				continue
 			}
 			limited := q.withPermissions(test.rules...)
@@ -463,7 +467,7 @@ func TestQueueWithoutPermissions(t *testing.T) {
 			q.wantFree()
 			q.want(pool.Yes, q.acquire("holder", nil))
 
-			ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
+			ctx, cancel := context.WithTimeout(context.Background(), suite.Timeout)
 			err := limited.node.(pool.Listener).Listen(ctx, "in", cancel, func(string) {})
 			if errors.Is(err, pool.ErrNoNotifications) == test.listen || test.listen && !errors.Is(err, context.Canceled) {
 				t.Errorf("%s: listening: got %v, want notifications: %v", what, err, test.listen)
@@ -491,24 +495,24 @@ func TestQueueWithoutPublishPermission(t *testing.T) {
 // sorted set, the lock works without a queue.
 func TestQueueKeyOfAnotherType(t *testing.T) {
 	onQueue(t, func(q queue) {
-		do(t, q.server, "RPUSH", "list", "x")
+		admin.Do(t, q.server, "RPUSH", "list", "x")
 		for range 2 {
-			_, err := q.node.Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: "list", Value: "a", Expiry: time.Minute, Timeout: testTimeout, Wait: true})
+			_, err := q.node.Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: "list", Value: "a", Expiry: time.Minute, Timeout: suite.Timeout, Wait: true})
 			var refusal *pool.ServerError
 			if !errors.As(err, &refusal) {
 				t.Errorf("got %v, want a ServerError", err)
 			}
 		}
 		q.join("a", "", 0) // the queues of other locks still work
-		do(t, q.server, "DEL", queueKey)
-		do(t, q.server, "SET", queueKey, "another's")
+		admin.Do(t, q.server, "DEL", queueKey)
+		admin.Do(t, q.server, "SET", queueKey, "another's")
 		if a := q.acquire("a", nil); a.State != pool.Other || a.Place != 0 {
 			t.Errorf("the queue's key has another type: got %+v, want no place", a)
 		}
 		q.want(pool.Yes, q.release("holder", nil))
-		if got := do(t, q.server, "EXISTS", q.name); got != int64(0) {
+		if got := admin.Do(t, q.server, "EXISTS", q.name); got != int64(0) {
 			t.Errorf("got %v keys after the release, want none", got)
 		}
-		do(t, q.server, "DEL", queueKey)
+		admin.Do(t, q.server, "DEL", queueKey)
 	})
 }

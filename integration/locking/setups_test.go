@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"context"
@@ -14,6 +14,10 @@ import (
 	goredis9 "github.com/redis/go-redis/v9"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	inner "github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/pool"
@@ -48,8 +52,8 @@ type setupUser struct {
 }
 
 func goredisOfUser(t *testing.T, addrs []string) goredis9.UniversalClient {
-	c := goredis9.NewUniversalClient(&goredis9.UniversalOptions{Addrs: addrs, Username: "locks", Password: "password", ReadTimeout: testTimeout})
-	closeAfter(t, c)
+	c := goredis9.NewUniversalClient(&goredis9.UniversalOptions{Addrs: addrs, Username: "locks", Password: "password", ReadTimeout: suite.Timeout})
+	app.CloseAfter(t, c)
 	return c
 }
 
@@ -69,7 +73,7 @@ func (s *setup) lockers(t *testing.T) map[string]*redlatch.Locker {
 		if s.hook != nil {
 			ofNode = s.hook.pools(t, addrs)
 		} else {
-			ofNode = poolsOfUser(t, addrs, "")
+			ofNode = app.PoolsOfUser(t, addrs, "")
 			ofNode[batchingDriver] = goredis.NewBatchingPool(goredisOfUser(t, addrs))
 		}
 		for driver, p := range ofNode {
@@ -85,13 +89,13 @@ func (s *setup) lockers(t *testing.T) map[string]*redlatch.Locker {
 		l := redlatch.New(pools...)
 		t.Cleanup(func() {
 			if s.killed { // the dead server cannot confirm its pending releases
-				ctx, _ := cancelledContext()
+				ctx, _ := suite.CancelledContext()
 				l.Close(ctx)
-			} else if err := l.Close(testContext(t)); err != nil {
+			} else if err := l.Close(suite.Context(t)); err != nil {
 				t.Errorf("%s: Close: %v", driver, err)
 			}
 		})
-		lockers[driver] = l.With(longTimeout, redlatch.WithPrefix(s.prefixOf(driver)))
+		lockers[driver] = l.With(app.LongTimeout, redlatch.WithPrefix(s.prefixOf(driver)))
 	}
 	return lockers
 }
@@ -117,7 +121,7 @@ func (s *setup) each(t *testing.T, a, b map[string]*redlatch.Locker, test func(u
 		for _, tenant := range tenants {
 			users.Go(func() {
 				t.Run(driver+tenant, func(t *testing.T) {
-					ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), tenantKey{}, tenant), 3*testTimeout)
+					ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), tenantKey{}, tenant), 3*suite.Timeout)
 					defer cancel()
 					u := setupUser{T: t, setup: s, ctx: ctx, a: a[driver], b: b[driver], prefix: s.prefixOf(driver)}
 					u.readers = [2]*redlatch.Locker{u.a.With(redlatch.WithShared()), u.b.With(redlatch.WithShared())}
@@ -137,13 +141,13 @@ func (s *setup) each(t *testing.T, a, b map[string]*redlatch.Locker, test func(u
 
 func (s *setup) run(t *testing.T) {
 	for _, node := range s.nodes {
-		do(t, node, "ACL", "LOG", "RESET") // the subtests of a Redis Cluster share its servers
+		admin.Do(t, node, "ACL", "LOG", "RESET") // the subtests of a Redis Cluster share its servers
 	}
 	a, b := s.lockers(t), s.lockers(t)
 	s.each(t, a, b, setupUser.useAll)
 	s.listReaders(t, a, b)
 	for _, node := range s.nodes {
-		if denied := fmt.Sprintf("%s", do(t, node, "ACL", "LOG", 128)); !s.polls && strings.Contains(denied, "reason command context lua") {
+		if denied := fmt.Sprintf("%s", admin.Do(t, node, "ACL", "LOG", 128)); !s.polls && strings.Contains(denied, "reason command context lua") {
 			t.Errorf("the server has denied a command of a script: %s", denied)
 		}
 	}
@@ -164,7 +168,7 @@ func (u setupUser) useAll() {
 func (u setupUser) keys() (found [][]string) {
 	for _, node := range u.nodes {
 		names, err := redis.Strings(node.Do("KEYS", u.prefix+"*"))
-		must(u.T, err)
+		suite.Must(u.T, err)
 		names = slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, ":fence") })
 		for i, name := range names {
 			names[i] = strings.TrimPrefix(name, u.prefix)
@@ -184,7 +188,7 @@ func (u setupUser) wantKeys(want ...string) {
 		}
 	}()
 	want = slices.Sorted(slices.Values(want))
-	eventually(u, fmt.Sprintf("the keys %q", want), func() bool {
+	expect.Eventually(u, fmt.Sprintf("the keys %q", want), func() bool {
 		if found = u.keys(); u.cluster {
 			found = [][]string{slices.Concat(found...)}
 		}
@@ -192,12 +196,12 @@ func (u setupUser) wantKeys(want ...string) {
 	})
 }
 
-// wantTaken checks that a call has failed because of another holder. If a server is dead, the first refusal decides the
+// expect.Taken checks that a call has failed because of another holder. If a server is dead, the first refusal decides the
 // vote, and the call may return before the last server has answered.
 func (u setupUser) wantTaken(call string, err error) {
 	u.Helper()
 	taken := errors.Is(err, redlatch.ErrTaken)
-	for _, node := range nodeErrors(err) {
+	for _, node := range expect.NodeErrors(err) {
 		taken = taken || u.killed && errors.Is(node, inner.ErrOther)
 	}
 	if !taken {
@@ -216,7 +220,7 @@ func (u setupUser) wantGreaterToken(got, previous uint64) {
 // crowd makes the given number of goroutines, half of them in each process, run f three times each.
 func (u setupUser) crowd(goroutines int, f func(i int, l *redlatch.Locker) error) {
 	u.Helper()
-	must(u.T, concurrently(goroutines, func(i int) (err error) {
+	suite.Must(u.T, suite.Concurrently(goroutines, func(i int) (err error) {
 		for n := 0; n < 3 && err == nil; n++ {
 			err = f(i, []*redlatch.Locker{u.a, u.b}[i%2])
 		}
@@ -229,23 +233,23 @@ func fixedPrefix(context.Context) string { return "nightly-app:" }
 func tenantPrefix(ctx context.Context) string { return fmt.Sprint("nightly-", ctx.Value(tenantKey{})) }
 
 func TestFeaturesOnOneServer(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		for name, s := range map[string]setup{
 			"plain":            {},
 			"without channels": {polls: true},
 			"key prefix":       {hook: fixedPrefix},
 			"tenants":          {hook: tenantPrefix, tenants: []string{"(1)", "(2)"}},
 		} {
-			if name != "plain" && !slices.Contains(oldestAndNewest, g.Image()) {
+			if name != "plain" && !slices.Contains(suite.OldestAndNewest, g.Image()) {
 				continue
 			}
 			t.Run(name, func(t *testing.T) {
 				s.nodes = g.Nodes(t, 1)
-				setUserInGuide(t, s.nodes...)
+				admin.SetUserInGuide(t, s.nodes...)
 				if s.polls && !s.nodes[0].Redis60() {
-					setUser(t, s.nodes[0], "locks", "resetchannels")
+					admin.SetUser(t, s.nodes[0], "locks", "resetchannels")
 				} else if s.polls {
-					setUser(t, s.nodes[0], "locks", "-subscribe", "-publish")
+					admin.SetUser(t, s.nodes[0], "locks", "-subscribe", "-publish")
 				}
 				s.run(t)
 			})
@@ -254,9 +258,9 @@ func TestFeaturesOnOneServer(t *testing.T) {
 }
 
 func TestFeaturesOnACluster(t *testing.T) {
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		nodes := g.Cluster(t, 2)
-		setUserInGuide(t, nodes...)
+		admin.SetUserInGuide(t, nodes...)
 		for name, s := range map[string]setup{
 			"plain":                   {},
 			"key prefix":              {hook: fixedPrefix},
@@ -270,37 +274,37 @@ func TestFeaturesOnACluster(t *testing.T) {
 
 // Locks that were acquired on three servers survive the death of one server, and new calls still work.
 func TestFeaturesOnThreeServers(t *testing.T) {
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		s := &setup{nodes: g.Nodes(t, 3)}
-		setUserInGuide(t, s.nodes...)
+		admin.SetUserInGuide(t, s.nodes...)
 		a, b := s.lockers(t), s.lockers(t)
 		s.each(t, a, b, setupUser.useAll)
 		s.listReaders(t, a, b)
 		var survivors sync.Map // a function for each prefix, which ends its locks
 		s.each(t, a, b, func(u setupUser) {
 			permit, err := u.a.Hold(u.ctx, "export", redlatch.WithPermits(2))
-			must(u.T, err)
+			suite.Must(u.T, err)
 			several, err := u.a.HoldAll(u.ctx, []string{"a", "b"})
-			must(u.T, err)
+			suite.Must(u.T, err)
 			single, err := u.a.Hold(u.ctx, "job")
-			must(u.T, err)
+			suite.Must(u.T, err)
 			u.wantKeys(u.permitKey(redlatch.Permit(permit.Context())), "a", "b", "job")
 			reader := u.read(0)
 			u.wantReaders(1)
 			survivors.Store(u.prefix, func(u setupUser) {
 				u.extendReader(reader)
-				must(u.T, reader.Release())
-				must(u.T, permit.Release())
-				must(u.T, several.Release())
+				suite.Must(u.T, reader.Release())
+				suite.Must(u.T, permit.Release())
+				suite.Must(u.T, several.Release())
 				value, err := single.Detach()
-				must(u.T, err)
-				must(u.T, u.b.Do(u.ctx, "job", noWork, redlatch.WithValue(value)))
+				suite.Must(u.T, err)
+				suite.Must(u.T, u.b.Do(u.ctx, "job", app.NoWork, redlatch.WithValue(value)))
 			})
 		})
 		if t.Failed() {
 			return
 		}
-		must(t, s.nodes[0].Kill())
+		suite.Must(t, s.nodes[0].Kill())
 		s.nodes, s.killed = s.nodes[1:], true
 		s.each(t, a, b, func(u setupUser) {
 			end, _ := survivors.Load(u.prefix)
@@ -310,5 +314,3 @@ func TestFeaturesOnThreeServers(t *testing.T) {
 		})
 	})
 }
-
-func noWork(context.Context) error { return nil }

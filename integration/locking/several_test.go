@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"context"
@@ -6,20 +6,22 @@ import (
 	"sync"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 )
 
 // useSeveralNames checks that a call holds all names or none, and that calls with opposite orders do not deadlock.
 func (u setupUser) useSeveralNames() {
 	names := []string{"h", "g", "f", "e", "d", "c", "b"}
 	held, err := u.a.HoldAll(u.ctx, names)
-	must(u.T, err)
+	suite.Must(u.T, err)
 	defer held.Release()
 	u.wantKeys(names...)
 	if u.cluster && !u.tagged && slices.ContainsFunc(u.keys(), func(keys []string) bool { return len(keys) == 0 }) {
 		u.Errorf("got the keys %q, want some on each master", u.keys())
 	}
 	overlapping := []string{"z", "d", "a"}
-	u.wantTaken("DoAll", u.b.DoAll(u.ctx, overlapping, noWork, redlatch.WithNoWait()))
+	u.wantTaken("DoAll", u.b.DoAll(u.ctx, overlapping, app.NoWork, redlatch.WithNoWait()))
 	u.wantKeys(names...)
 
 	waits, done, token := make(chan struct{}), make(chan error, 1), uint64(0)
@@ -39,9 +41,9 @@ func (u setupUser) useSeveralNames() {
 	case err := <-done:
 		u.Fatalf("DoAll: got %v, want it to wait", err)
 	}
-	must(u.T, u.a.Do(u.ctx, "z", noWork)) // the waiting call does not keep a later name
-	must(u.T, held.Release())
-	must(u.T, <-done)
+	suite.Must(u.T, u.a.Do(u.ctx, "z", app.NoWork)) // the waiting call does not keep a later name
+	suite.Must(u.T, held.Release())
+	suite.Must(u.T, <-done)
 	u.wantGreaterToken(token, redlatch.FenceOf(held.Context(), "d"))
 
 	var accounts [3]sync.Mutex

@@ -1,24 +1,26 @@
-package integration
+package locking
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 )
 
 // useReaders checks that readers hold a lock together, and never beside a writer.
 func (u setupUser) useReaders() {
 	if !u.hasHelperKeys() {
-		wantErrorIs(u.T, "a reader without helper keys", u.readers[0].Do(u.ctx, "catalog", noWork), redlatch.ErrConfig)
+		expect.ErrorIs(u.T, "a reader without helper keys", u.readers[0].Do(u.ctx, "catalog", app.NoWork), redlatch.ErrConfig)
 		return
 	}
 	u.readBeforeWriter()
@@ -26,15 +28,15 @@ func (u setupUser) useReaders() {
 	if u.tenants != nil { // takes seconds, and differs from Extend only in the source of the context
 		u.awaitReaderRenewal()
 	}
-	var data catalog
+	var data app.Catalog
 	u.crowd(6, func(i int, writer *redlatch.Locker) error {
 		switch i / 2 {
 		case 0:
-			return writer.Do(u.ctx, "catalog", data.write)
+			return writer.Do(u.ctx, "catalog", data.Write)
 		case 1:
-			return u.readers[i%2].Do(u.ctx, "catalog", data.read)
+			return u.readers[i%2].Do(u.ctx, "catalog", data.Read)
 		}
-		return u.readers[i%2].DoAll(u.ctx, []string{"prices", "catalog"}, data.read)
+		return u.readers[i%2].DoAll(u.ctx, []string{"prices", "catalog"}, data.Read)
 	})
 }
 
@@ -43,48 +45,48 @@ func (u setupUser) readBeforeWriter() {
 	first, second := u.read(0), u.read(1)
 	defer first.Release()
 	defer second.Release()
-	must(u.T, u.readers[0].DoAll(u.ctx, []string{"prices", "catalog"}, noWork, redlatch.WithNoWait()))
+	suite.Must(u.T, u.readers[0].DoAll(u.ctx, []string{"prices", "catalog"}, app.NoWork, redlatch.WithNoWait()))
 	u.wantReaders(2)
-	u.wantTaken("a writer", u.b.Do(u.ctx, "catalog", noWork, redlatch.WithNoWait()))
+	u.wantTaken("a writer", u.b.Do(u.ctx, "catalog", app.NoWork, redlatch.WithNoWait()))
 
 	done := make(chan error, 1)
-	go func() { done <- u.b.Do(u.ctx, "catalog", noWork) }()
-	eventually(u, "a new reader is refused", func() bool {
-		err := u.readers[0].Do(u.ctx, "catalog", noWork, redlatch.WithNoWait())
+	go func() { done <- u.b.Do(u.ctx, "catalog", app.NoWork) }()
+	expect.Eventually(u, "a new reader is refused", func() bool {
+		err := u.readers[0].Do(u.ctx, "catalog", app.NoWork, redlatch.WithNoWait())
 		if err != nil {
 			u.wantTaken("a reader behind a writer", err)
 		}
 		return err != nil
 	})
-	must(u.T, first.Release())
+	suite.Must(u.T, first.Release())
 	u.extendReader(second)
 	u.wantReaders(1)
 	if len(done) > 0 {
 		u.Fatalf("a writer: got %v, want the call to wait", <-done)
 	}
-	must(u.T, second.Release())
-	must(u.T, <-done)
+	suite.Must(u.T, second.Release())
+	suite.Must(u.T, <-done)
 }
 
 // read makes one of the two processes a reader of the lock "catalog".
 func (u setupUser) read(process int, options ...redlatch.Option) *redlatch.Held {
 	u.Helper()
 	reader, err := u.readers[process].Hold(u.ctx, "catalog", options...)
-	must(u.T, err)
+	suite.Must(u.T, err)
 	return reader
 }
 
 func (u setupUser) extendReader(reader *redlatch.Held) {
 	u.Helper()
-	must(u.T, redlatch.FromContext(reader.Context()).Extend(u.ctx))
+	suite.Must(u.T, redlatch.FromContext(reader.Context()).Extend(u.ctx))
 }
 
 func (u setupUser) awaitReaderRenewal() {
-	reader := u.read(0, withTimeouts(15*time.Second, 5*time.Second))
+	reader := u.read(0, app.WithTimeouts(15*time.Second, 5*time.Second))
 	defer reader.Release()
 	until := reader.Until()
-	eventually(u, "a renewal", func() bool { return reader.Until().After(until) || reader.Context().Err() != nil })
-	must(u.T, reader.Release())
+	expect.Eventually(u, "a renewal", func() bool { return reader.Until().After(until) || reader.Context().Err() != nil })
+	suite.Must(u.T, reader.Release())
 }
 
 // wantReaders waits until each server of the lock "catalog" has n readers, and then checks the lock's status.
@@ -94,7 +96,7 @@ func (u setupUser) wantReaders(n int) {
 	if u.cluster {
 		want = want[:1]
 	}
-	eventually(u, fmt.Sprint(n, " readers on each server"), func() bool { return slices.Equal(u.readerCounts(), want) })
+	expect.Eventually(u, fmt.Sprint(n, " readers on each server"), func() bool { return slices.Equal(u.readerCounts(), want) })
 	if got, err := u.b.Status(u.ctx, "catalog"); err != nil || !isReadBy(got, n) {
 		u.Errorf("Status: got %+v, %v, want %d readers", got, err, n)
 	}
@@ -106,7 +108,7 @@ func (u setupUser) readerCounts() (counts []int) {
 		for _, key := range keys {
 			if strings.HasPrefix(key, "catalog:") && strings.HasSuffix(key, ":readers") {
 				n, err := redis.Int(u.nodes[i].Do("ZCARD", u.prefix+key))
-				must(u.T, err)
+				suite.Must(u.T, err)
 				counts = append(counts, n)
 			}
 		}
@@ -123,8 +125,8 @@ func (s *setup) listReaders(t *testing.T, a, b map[string]*redlatch.Locker) {
 	if !s.hasHelperKeys() {
 		return
 	}
-	all(t, s.nodes, command("ACL", "SETUSER", "locks", "+scan"))
-	defer all(t, s.nodes, command("ACL", "SETUSER", "locks", "-scan"))
+	admin.All(t, s.nodes, admin.Command("ACL", "SETUSER", "locks", "+scan"))
+	defer admin.All(t, s.nodes, admin.Command("ACL", "SETUSER", "locks", "-scan"))
 	s.each(t, a, b, func(u setupUser) {
 		first, second := u.read(0), u.read(0)
 		defer first.Release()
@@ -132,34 +134,13 @@ func (s *setup) listReaders(t *testing.T, a, b map[string]*redlatch.Locker) {
 		u.wantReaders(2)
 		var got []redlatch.Status
 		for status, err := range u.b.List(u.ctx, "") {
-			must(u.T, err)
+			suite.Must(u.T, err)
 			got = append(got, status)
 		}
 		if len(got) != 1 || !isReadBy(got[0], 2) {
 			u.Errorf("List: got %+v, want one lock with 2 readers", got)
 		}
-		must(u.T, errors.Join(first.Release(), second.Release()))
+		suite.Must(u.T, errors.Join(first.Release(), second.Release()))
 		u.wantKeys()
 	})
-}
-
-// A catalog provides the work of readers and writers. The work fails if a writer overlaps any other holder.
-type catalog struct{ inUse sync.RWMutex }
-
-func (c *catalog) read(context.Context) error {
-	if !c.inUse.TryRLock() {
-		return errors.New("a reader holds the lock beside a writer")
-	}
-	defer c.inUse.RUnlock()
-	time.Sleep(2 * time.Millisecond) // the work lasts, so that a writer would overlap it
-	return nil
-}
-
-func (c *catalog) write(context.Context) error {
-	if !c.inUse.TryLock() {
-		return errors.New("a writer holds the lock beside another holder")
-	}
-	defer c.inUse.Unlock()
-	time.Sleep(2 * time.Millisecond) // the work lasts, so that another holder would overlap it
-	return nil
 }

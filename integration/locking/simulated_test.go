@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"context"
@@ -12,6 +12,8 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/lab/sim"
 	"github.com/redlatch/redlatch/integration/scripts"
 	"github.com/redlatch/redlatch/integration/servers"
@@ -37,11 +39,11 @@ func TestScriptsMatchRealServer(t *testing.T) {
 
 // The simulator's server and a real server offer the same permits to the same clients. No client subscribes.
 func TestSimulatedPermitsMatchRealServer(t *testing.T) {
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		real := g.Nodes(t, 1)[0]
 		for round := range uint64(100) {
 			r := rand.New(rand.NewPCG(1, round))
-			do(t, real, "FLUSHALL")
+			admin.Do(t, real, "FLUSHALL")
 			double, start := sim.NewServer(), time.Now()
 			var commands []string
 			for range 15 {
@@ -123,7 +125,7 @@ func (s scriptServer) Flush() { s.Do("SCRIPT", "FLUSH") }
 // rounds are short, because a reservation or the deadline of a polling client would lapse on one server before the
 // other. Package scripts tests such lapses in virtual time.
 func compareWithRealServer(t *testing.T, command func(*rand.Rand) []any, newDouble func(testing.TB) double) {
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		c := &twoServers{T: t, real: g.Nodes(t, 1)[0], newDouble: newDouble}
 		for round := range uint64(50) {
 			c.begin()
@@ -155,7 +157,7 @@ func (c *twoServers) begin() {
 	c.Helper()
 	c.double, c.commands = c.newDouble(c), nil
 	c.fences = [2]map[any]int64{make(map[any]int64), make(map[any]int64)}
-	do(c, c.real, "FLUSHALL")
+	admin.Do(c, c.real, "FLUSHALL")
 	name := sim.Locks()[0]
 	guarded := recordedCommand(pool.Request{Op: pool.Acquire, Name: name, Value: "a", Expiry: time.Minute, Guard: time.Millisecond}, true)
 	for _, do := range []func(args []any) (any, error){
@@ -169,9 +171,9 @@ func (c *twoServers) begin() {
 		if err == nil {
 			_, err = do(scriptCommand("release", name, "a"))
 		}
-		must(c.T, err)
+		suite.Must(c.T, err)
 	}
-	do(c, c.real, "SCRIPT", "FLUSH")
+	admin.Do(c, c.real, "SCRIPT", "FLUSH")
 	c.double.Flush()
 	c.began = time.Now()
 }
@@ -187,7 +189,7 @@ func (c *twoServers) do(args []any) string {
 	c.commands = append(c.commands, describeCommand(args))
 	if args[0] == "SCRIPT" {
 		c.double.Flush()
-		do(c, c.real, "SCRIPT", args[1:]...)
+		admin.Do(c, c.real, "SCRIPT", args[1:]...)
 		return "OK"
 	}
 	want := describeReply(c.comparableFences(args, 0)(c.real.Do(args[0].(string), args[1:]...)))

@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"errors"
@@ -9,6 +9,10 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/internal/lock/machine"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
@@ -24,13 +28,13 @@ type counts map[string]int
 func warmLocker(t *testing.T, g *servers.Group) (*redlatch.Locker, *servers.Server) {
 	t.Helper()
 	nodes := g.Nodes(t, 1)
-	l := locker(t, nodes)
-	m := l.NewMutex("lock", longTimeout)
-	must(t, m.TryLock(testContext(t)))
-	extend(t, m)
-	must(t, locktest.Valid(m))
-	unlock(t, m)
-	do(t, nodes[0], "CONFIG", "RESETSTAT")
+	l := app.Locker(t, nodes)
+	m := l.NewMutex("lock", app.LongTimeout)
+	suite.Must(t, m.TryLock(suite.Context(t)))
+	app.Extend(t, m)
+	suite.Must(t, locktest.Valid(m))
+	app.Unlock(t, m)
+	admin.Do(t, nodes[0], "CONFIG", "RESETSTAT")
 	return l, nodes[0]
 }
 
@@ -38,20 +42,20 @@ func warmLocker(t *testing.T, g *servers.Group) (*redlatch.Locker, *servers.Serv
 // statistics again.
 func wantCounts(t *testing.T, s *servers.Server, call string, want counts) {
 	t.Helper()
-	if got := commands(t, s); !maps.Equal(got, want) {
+	if got := admin.Commands(t, s); !maps.Equal(got, want) {
 		t.Errorf("%s: got the commands %v, want %v", call, got, want)
 	}
-	do(t, s, "CONFIG", "RESETSTAT")
+	admin.Do(t, s, "CONFIG", "RESETSTAT")
 }
 
 func TestLockAndUnlockAreTwoCommands(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		l, s := warmLocker(t, g)
 		for range 3 {
-			m := l.NewMutex("lock", longTimeout)
-			lock(t, m)
+			m := l.NewMutex("lock", app.LongTimeout)
+			app.Lock(t, m)
 			wantCounts(t, s, "Lock", counts{"set": 1})
-			unlock(t, m)
+			app.Unlock(t, m)
 			wantCounts(t, s, "Unlock", counts{"evalsha": 1, "get": 1, "zrange": 1, "del": 1})
 		}
 	})
@@ -59,37 +63,37 @@ func TestLockAndUnlockAreTwoCommands(t *testing.T) {
 
 // If a program uses only one server, it sends only the commands that its locks need, and leaves no key on the server.
 func TestOneServerStoresOnlyTheLock(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
 		for _, script := range pool.Scripts() {
-			do(t, s, "SCRIPT", "LOAD", script.Text)
+			admin.Do(t, s, "SCRIPT", "LOAD", script.Text)
 		}
-		l := locker(t, []*servers.Server{s}) // the Locker opens its first connection when it acquires a lock
-		do(t, s, "CONFIG", "RESETSTAT")
+		l := app.Locker(t, []*servers.Server{s}) // the Locker opens its first connection when it acquires a lock
+		admin.Do(t, s, "CONFIG", "RESETSTAT")
 		pair := func(now machineAt) {
 			t.Helper()
-			m := l.NewMutex("lock", longTimeout, locktest.OnMachine(now))
-			lock(t, m)
-			unlock(t, m)
+			m := l.NewMutex("lock", app.LongTimeout, locktest.OnMachine(now))
+			app.Lock(t, m)
+			app.Unlock(t, m)
 		}
 		pair(0)
-		if err := l.Close(testContext(t)); err != nil {
+		if err := l.Close(suite.Context(t)); err != nil {
 			t.Fatal(err)
 		}
-		got := commands(t, s)
+		got := admin.Commands(t, s)
 		if want := (counts{"set": 1, "evalsha": 1, "get": 1, "zrange": 1, "del": 1}); !maps.Equal(got, want) {
 			t.Errorf("got the commands %v, want %v", got, want)
 		}
 
-		l = locker(t, []*servers.Server{s})
+		l = app.Locker(t, []*servers.Server{s})
 		for minute := range 4 {
 			pair(machineAt(time.Duration(minute) * time.Minute))
 		}
-		if err := l.Close(testContext(t)); err != nil { // waits in case l is registering its configuration
+		if err := l.Close(suite.Context(t)); err != nil { // waits in case l is registering its configuration
 			t.Fatal(err)
 		}
-		if keys := do(t, s, "DBSIZE"); keys != int64(0) {
-			t.Errorf("got %v keys, want none: %q", keys, do(t, s, "KEYS", "*"))
+		if keys := admin.Do(t, s, "DBSIZE"); keys != int64(0) {
+			t.Errorf("got %v keys, want none: %q", keys, admin.Do(t, s, "KEYS", "*"))
 		}
 	})
 }
@@ -106,24 +110,24 @@ func (a machineAt) Left(t time.Time) time.Duration {
 func (a machineAt) N(n time.Duration) time.Duration { return machine.Real{}.N(n) }
 
 func TestExtendIsOneCommand(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		l, s := warmLocker(t, g)
-		m := l.NewMutex("lock", longTimeout)
-		lock(t, m)
+		m := l.NewMutex("lock", app.LongTimeout)
+		app.Lock(t, m)
 		wantCounts(t, s, "Lock", counts{"set": 1})
-		extend(t, m)
+		app.Extend(t, m)
 		wantCounts(t, s, "Extend", counts{"evalsha": 1, "get": 1, "pexpire": 1})
 	})
 }
 
 // TryLock runs one script. If another client has the lock, the script returns the holder's value.
 func TestTryLockIsOneCommand(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		l, s := warmLocker(t, g)
-		must(t, l.NewMutex("lock", longTimeout).TryLock(t.Context()))
+		suite.Must(t, l.NewMutex("lock", app.LongTimeout).TryLock(t.Context()))
 		wantCounts(t, s, "TryLock", counts{"evalsha": 1, "set": 1})
 		for range 3 {
-			wantTaken(t, "TryLock", l.NewMutex("lock", longTimeout).TryLock(t.Context()), 1)
+			expect.Taken(t, "TryLock", l.NewMutex("lock", app.LongTimeout).TryLock(t.Context()), 1)
 			wantCounts(t, s, "TryLock of a taken lock", counts{"evalsha": 1, "set": 1, "get": 1, "pttl": 1})
 		}
 	})
@@ -131,83 +135,83 @@ func TestTryLockIsOneCommand(t *testing.T) {
 
 // If Lock has to wait, it sends one command for each attempt, and one more command to leave the wait queue.
 func TestLockOfTakenLockIsOneCommandPerTry(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		l, s := warmLocker(t, g)
-		do(t, s, "SET", "lock", "another's")
+		admin.Do(t, s, "SET", "lock", "another's")
 		tries := func(n int) error {
 			// With a shorter retry delay, a busy machine could miss the time at which an attempt is due. Lock would
 			// count the missed attempt but send no command for it, so the counts below would be wrong.
-			return l.NewMutex("lock", longTimeout, locktest.WithTries(n), locktest.WithRetryDelay(100*time.Millisecond)).Lock(t.Context())
+			return l.NewMutex("lock", app.LongTimeout, locktest.WithTries(n), locktest.WithRetryDelay(100*time.Millisecond)).Lock(t.Context())
 		}
-		eventually(t, "a request has tested the subscription", func() bool {
-			wantTaken(t, "Lock", tries(2), 1) // also makes the server load the scripts
-			return commands(t, s)["publish"] > 0
+		expect.Eventually(t, "a request has tested the subscription", func() bool {
+			expect.Taken(t, "Lock", tries(2), 1) // also makes the server load the scripts
+			return admin.Commands(t, s)["publish"] > 0
 		})
-		left := func() bool { return do(t, s, "EXISTS", queueKey) == int64(0) }
-		eventually(t, "the client has left the wait queue", left)
-		do(t, s, "CONFIG", "RESETSTAT")
-		wantTaken(t, "Lock", tries(5), 1)
+		left := func() bool { return admin.Do(t, s, "EXISTS", queueKey) == int64(0) }
+		expect.Eventually(t, "the client has left the wait queue", left)
+		admin.Do(t, s, "CONFIG", "RESETSTAT")
+		expect.Taken(t, "Lock", tries(5), 1)
 		// The first attempt does not run ZRANGE, because the client has just joined the queue.
 		want := counts{"evalsha": 5, "get": 5, "set": 5, "pubsub|numsub": 5, "pttl": 10, "time": 5, "zadd": 5, "pexpire": 5, "zrange": 4}
 		for name, n := range (counts{"evalsha": 1, "get": 1, "zrange": 2, "zrem": 1, "set": 1}) { // a replica would refuse the SET
 			want[name] += n
 		}
-		eventually(t, "the client has left the wait queue", left)
-		want["exists"] = commands(t, s)["exists"] // sent by this test
+		expect.Eventually(t, "the client has left the wait queue", left)
+		want["exists"] = admin.Commands(t, s)["exists"] // sent by this test
 		wantCounts(t, s, "Lock", want)
 	})
 }
 
 func TestScriptsUnknownToTheServer(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		l, s := warmLocker(t, g)
-		m := l.NewMutex("lock", longTimeout)
-		lock(t, m)
-		do(t, s, "SCRIPT", "FLUSH")
-		extend(t, m)
-		do(t, s, "SCRIPT", "FLUSH")
+		m := l.NewMutex("lock", app.LongTimeout)
+		app.Lock(t, m)
+		admin.Do(t, s, "SCRIPT", "FLUSH")
+		app.Extend(t, m)
+		admin.Do(t, s, "SCRIPT", "FLUSH")
 		if err := locktest.Valid(m); err != nil {
 			t.Errorf("Valid: %v", err)
 		}
-		do(t, s, "SCRIPT", "FLUSH")
-		unlock(t, m)
-		do(t, s, "SCRIPT", "FLUSH")
-		do(t, s, "SET", "lock", "another's")
-		wantTaken(t, "Lock", l.NewMutex("lock", longTimeout, locktest.WithTries(3), locktest.WithRetryDelay(0)).Lock(t.Context()), 1)
+		admin.Do(t, s, "SCRIPT", "FLUSH")
+		app.Unlock(t, m)
+		admin.Do(t, s, "SCRIPT", "FLUSH")
+		admin.Do(t, s, "SET", "lock", "another's")
+		expect.Taken(t, "Lock", l.NewMutex("lock", app.LongTimeout, locktest.WithTries(3), locktest.WithRetryDelay(0)).Lock(t.Context()), 1)
 	})
 }
 
 // A Redis user that has only the permissions that redsync needs can use all methods of a Mutex.
 func TestMutexWithFewPermissions(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
-		do(t, s, "ACL", "SETUSER", "few", "on", "nopass", "~*", "+set", "+get", "+del", "+pexpire", "+eval", "+evalsha")
-		l := redlatch.New(redigo.NewPool(closing(t, &redis.Pool{
+		admin.Do(t, s, "ACL", "SETUSER", "few", "on", "nopass", "~*", "+set", "+get", "+del", "+pexpire", "+eval", "+evalsha")
+		l := redlatch.New(redigo.NewPool(app.Closing(t, &redis.Pool{
 			MaxIdle: 10,
 			Dial: func() (redis.Conn, error) {
 				return redis.Dial("tcp", s.Addr(), redis.DialUsername("few"), redis.DialPassword("any"))
 			},
 		})))
-		m := l.NewMutex("lock", longTimeout)
-		lock(t, m)
+		m := l.NewMutex("lock", app.LongTimeout)
+		app.Lock(t, m)
 		if err := locktest.Valid(m); err != nil {
 			t.Errorf("Valid: %v", err)
 		}
-		extend(t, m)
-		wantTaken(t, "Lock", l.NewMutex("lock", longTimeout, locktest.WithTries(3), locktest.WithRetryDelay(0)).Lock(t.Context()), 1)
-		unlock(t, m)
-		nothingLeft(t, []*servers.Server{s})
+		app.Extend(t, m)
+		expect.Taken(t, "Lock", l.NewMutex("lock", app.LongTimeout, locktest.WithTries(3), locktest.WithRetryDelay(0)).Lock(t.Context()), 1)
+		app.Unlock(t, m)
+		expect.NothingLeft(t, []*servers.Server{s})
 	})
 }
 
 // Only the last poll runs a script, which returns the holder for the error.
 func TestPollIsOneCommand(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		l, s := warmLocker(t, g)
-		lock(t, l.NewMutex("lock", longTimeout, redlatch.WithExpiry(time.Hour)))
+		app.Lock(t, l.NewMutex("lock", app.LongTimeout, redlatch.WithExpiry(time.Hour)))
 		wantCounts(t, s, "Lock", counts{"set": 1})
-		m := l.NewMutex("lock", longTimeout, redlatch.WithPolling(time.Millisecond), locktest.WithTries(10))
-		if err := m.Lock(testContext(t)); !errors.Is(err, redlatch.ErrTaken) {
+		m := l.NewMutex("lock", app.LongTimeout, redlatch.WithPolling(time.Millisecond), locktest.WithTries(10))
+		if err := m.Lock(suite.Context(t)); !errors.Is(err, redlatch.ErrTaken) {
 			t.Fatalf("got %v, want ErrTaken", err)
 		}
 		wantCounts(t, s, "10 polls", counts{"set": 10, "evalsha": 1, "get": 1, "pttl": 1})

@@ -1,4 +1,4 @@
-package integration
+package locking
 
 import (
 	"context"
@@ -11,6 +11,8 @@ import (
 	"github.com/redis/rueidis/rueidiscompat"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool"
 	dropinrueidis "github.com/redlatch/redlatch/redsync/redis/rueidis"
@@ -41,21 +43,21 @@ func (a prefixingAdapter) EvalSha(ctx context.Context, hash string, keys []strin
 // In a Redis Cluster, a key prefix separates a lock from the slot of its wait queue, and rueidis panics if a command has
 // both keys. The lock works without the queue, and excludes a client of redsync that uses the same wrapper.
 func TestPrefixingAdapterOnCluster(t *testing.T) {
-	skipIfShort(t)
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
-		adapter := prefixingAdapter{rueidiscompat.NewAdapter(rueidisOf(t, g.Cluster(t, 3)[0].Addr()))}
-		node := nodeOf(dropinrueidis.NewPool(adapter))
-		m := closingLocker(t, redlatch.New(node)).NewMutex("lock", longTimeout, redlatch.WithExpiry(time.Hour))
-		lock(t, m)
+	suite.SkipIfShort(t)
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
+		adapter := prefixingAdapter{rueidiscompat.NewAdapter(app.RueidisOf(t, g.Cluster(t, 3)[0].Addr()))}
+		node := app.NodeOf(dropinrueidis.NewPool(adapter))
+		m := app.ClosingLocker(t, redlatch.New(node)).NewMutex("lock", app.LongTimeout, redlatch.WithExpiry(time.Hour))
+		app.Lock(t, m)
 		theirs := redsync.New(redsyncrueidis.NewPool(adapter)).NewMutex("lock", redsync.WithExpiry(time.Hour))
 		if err := theirs.TryLock(); !errors.As(err, new(*redsync.ErrTaken)) {
 			t.Errorf("redsync: got %v, want ErrTaken", err)
 		}
 		wait := pool.Request{Op: pool.Acquire, Name: "lock", Value: "waiter", Expiry: time.Hour, Wait: true}
-		if a, err := node.Ask(testContext(t), wait); a.State != pool.Other || err != nil {
+		if a, err := node.Ask(suite.Context(t), wait); a.State != pool.Other || err != nil {
 			t.Errorf("a waiting client: got %v, %v, want other", a.State, err)
 		}
-		unlock(t, m)
-		must(t, theirs.TryLock())
+		app.Unlock(t, m)
+		suite.Must(t, theirs.TryLock())
 	})
 }

@@ -1,4 +1,4 @@
-package integration
+package redsync
 
 import (
 	"context"
@@ -6,6 +6,8 @@ import (
 	"flag"
 	"strings"
 	"time"
+
+	"github.com/redlatch/redlatch/integration/internal/admin"
 )
 
 // allCasesSelected reports whether the flag -run selects all test cases.
@@ -154,30 +156,30 @@ var cases = []struct {
 	}},
 	{"a minority paused", nodeCounts(3, 5), func(r *caseRunner) {
 		m := r.lockedMutex()
-		all(r.t, r.nodes[:len(r.minority())], paused.begin)
+		admin.All(r.t, r.nodes[:len(r.minority())], admin.Paused.Begin)
 		r.extend(m)
 		r.unlock(m)
 		r.tryLock(m)
 		r.unlock(m)
-		all(r.t, r.nodes[:len(r.minority())], paused.end)
+		admin.All(r.t, r.nodes[:len(r.minority())], admin.Paused.End)
 		r.keys(m, "none")
 	}},
 	{"all paused", nodeCounts(1), func(r *caseRunner) {
 		m := r.lockedMutex(func(set *settings) { set.timeout = 0.005 })
-		all(r.t, r.nodes, paused.begin)
+		admin.All(r.t, r.nodes, admin.Paused.Begin)
 		r.extend(m)
 		r.unlock(m)
 		r.tryLock(r.mutex(func(set *settings) { set.timeout = 0.005 }))
-		all(r.t, r.nodes, paused.end)
+		admin.All(r.t, r.nodes, admin.Paused.End)
 		r.keys(m, "none")
 	}},
 	{"context ends while all are paused", nodeCounts(1), func(r *caseRunner) {
 		m := r.lockedMutex()
-		all(r.t, r.nodes, paused.begin)
+		admin.All(r.t, r.nodes, admin.Paused.Begin)
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 		defer cancel()
 		r.call("ExtendContext", m, func(m contextMutex) (any, error) { ok, err := m.ExtendContext(ctx); return ok, err })
-		all(r.t, r.nodes, paused.end)
+		admin.All(r.t, r.nodes, admin.Paused.End)
 		r.keys(m, "mine for a minute")
 	}},
 	{"context ended before", anyNodeCount, func(r *caseRunner) {

@@ -1,4 +1,4 @@
-package integration
+package redsync
 
 import (
 	"context"
@@ -22,6 +22,9 @@ import (
 	goredis9 "github.com/redis/go-redis/v9"
 	"github.com/redis/rueidis/rueidiscompat"
 
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	dropin "github.com/redlatch/redlatch/redsync"
 	dropingoredis8 "github.com/redlatch/redlatch/redsync/redis/goredis/v8"
@@ -34,21 +37,21 @@ import (
 // redsync, and a pool of the drop-in replacement.
 var pairs = map[string]func(t *testing.T, s *servers.Server) (theirs, ours redsyncredis.Pool){
 	"redigo": func(t *testing.T, s *servers.Server) (theirs, ours redsyncredis.Pool) {
-		p := redigoPool(t, s)
+		p := app.RedigoPool(t, s)
 		return redsyncredigo.NewPool(p), dropinredigo.NewPool(p)
 	},
 	"go-redis 8": func(t *testing.T, s *servers.Server) (theirs, ours redsyncredis.Pool) {
 		c := goredis8.NewClient(&goredis8.Options{Addr: s.Addr()})
-		closeAfter(t, c)
+		app.CloseAfter(t, c)
 		return redsyncgoredis8.NewPool(c), dropingoredis8.NewPool(c)
 	},
 	"go-redis 9": func(t *testing.T, s *servers.Server) (theirs, ours redsyncredis.Pool) {
 		c := goredis9.NewClient(&goredis9.Options{Addr: s.Addr()})
-		closeAfter(t, c)
+		app.CloseAfter(t, c)
 		return redsyncgoredis9.NewPool(c), dropingoredis9.NewPool(c)
 	},
 	"rueidis": func(t *testing.T, s *servers.Server) (theirs, ours redsyncredis.Pool) {
-		c := rueidiscompat.NewAdapter(rueidisOf(t, s.Addr()))
+		c := rueidiscompat.NewAdapter(app.RueidisOf(t, s.Addr()))
 		return redsyncrueidis.NewPool(c), dropinrueidis.NewPool(c)
 	},
 }
@@ -58,12 +61,12 @@ var pairs = map[string]func(t *testing.T, s *servers.Server) (theirs, ours redsy
 var oldPools = map[string]func(t *testing.T, s *servers.Server) redsyncredis.Pool{
 	"go-redis 6": func(t *testing.T, s *servers.Server) redsyncredis.Pool {
 		c := goredis6.NewClient(&goredis6.Options{Addr: s.Addr()})
-		closeAfter(t, c)
+		app.CloseAfter(t, c)
 		return redsyncgoredis6.NewPool(c)
 	},
 	"go-redis 7": func(t *testing.T, s *servers.Server) redsyncredis.Pool {
 		c := goredis7.NewClient(&goredis7.Options{Addr: s.Addr()})
-		closeAfter(t, c)
+		app.CloseAfter(t, c)
 		return redsyncgoredis7.NewPool(c)
 	},
 }
@@ -94,14 +97,14 @@ var connDifferences = map[string][]string{
 // connDifferences. With redigo, the drop-in replacement returns some strings where redsync returns byte slices. The
 // test ignores this difference.
 func TestConnectionsMatchRedsync(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		for _, library := range slices.Sorted(maps.Keys(pairs)) {
 			t.Run(library, func(t *testing.T) {
 				s := g.Nodes(t, 1)[0]
 				theirs, ours := pairs[library](t, s)
 				want := useConn(t, s, theirs)
-				do(t, s, "FLUSHALL")
-				do(t, s, "SCRIPT", "FLUSH")
+				admin.Do(t, s, "FLUSHALL")
+				admin.Do(t, s, "SCRIPT", "FLUSH")
 				got := useConn(t, s, ours)
 				for call := range want {
 					if differ := want[call] != got[call]; differ != slices.Contains(connDifferences[library], call) {
@@ -127,7 +130,7 @@ func useConn(t *testing.T, s *servers.Server, p redsyncredis.Pool) map[string]st
 	if err != nil {
 		t.Fatal(err)
 	}
-	do(t, s, "RPUSH", "list", "x")
+	admin.Do(t, s, "RPUSH", "list", "x")
 	get := func(call, name string) { v, err := conn.Get(name); record(call, v, err) }
 	setNX := func(call, name string, expiry time.Duration) {
 		ok, err := conn.SetNX(name, "v", expiry)
@@ -232,10 +235,13 @@ func (c *customConn) Eval(script *redsyncredis.Script, keysAndArgs ...any) (any,
 	return int64(1), nil
 }
 
-func (c *customConn) PTTL(string) (time.Duration, error)    { c.record("PTTL"); return time.Second, nil }
-func (c *customConn) Set(string, string) (bool, error)      { c.record("Set"); return true, nil }
+func (c *customConn) PTTL(string) (time.Duration, error) { c.record("PTTL"); return time.Second, nil }
+
+func (c *customConn) Set(string, string) (bool, error) { c.record("Set"); return true, nil }
+
 func (c *customConn) ScriptLoad(*redsyncredis.Script) error { c.record("ScriptLoad"); return nil }
-func (c *customConn) Close() error                          { c.record("Close"); return nil }
+
+func (c *customConn) Close() error { c.record("Close"); return nil }
 
 // If a program implements its own pool, the drop-in replacement must call that pool with the same arguments as redsync
 // does. The pool might rely on the types of the arguments.

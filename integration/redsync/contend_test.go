@@ -1,4 +1,4 @@
-package integration
+package redsync
 
 import (
 	"bufio"
@@ -10,15 +10,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
 const (
 	// A test ends when each contender has acquired the lock turnsEach times, and all contenders together have acquired
-	// it turnsTotal times. The test fails if the contenders need more time than contentionTimeout.
-	turnsEach         = 10
-	turnsTotal        = 150
-	contentionTimeout = 5 * time.Minute
+	// it turnsTotal times. The test fails if the contenders need more time than suite.ContentionTimeout.
+	turnsEach  = 10
+	turnsTotal = 150
 )
 
 // A contender is a process that runs the function contend.
@@ -48,7 +49,7 @@ func startContender(t *testing.T, messages chan<- message, name, library string,
 		args = append(args, s.Addr())
 	}
 	c := &contender{name: name, cmd: exec.Command(program, args...)}
-	c.cmd.Env = append(os.Environ(), roleVariable+"=contender")
+	c.cmd.Env = append(os.Environ(), suite.RoleVariable+"=contender")
 	var stderr strings.Builder
 	c.cmd.Stderr = &stderr
 	if c.in, err = c.cmd.StdinPipe(); err != nil {
@@ -97,11 +98,11 @@ func runContenders(t *testing.T, nodes []*servers.Server, libraries ...string) (
 		}
 		return sum >= turnsTotal
 	}
-	limit := time.After(contentionTimeout)
+	limit := time.After(suite.ContentionTimeout)
 	for running := len(names); running > 0; {
 		select {
 		case <-limit:
-			return checker.turns, fmt.Errorf("the contenders have not ended after %v", contentionTimeout)
+			return checker.turns, fmt.Errorf("the contenders have not ended after %v", suite.ContentionTimeout)
 		case m := <-messages:
 			var err error
 			switch {
@@ -133,13 +134,13 @@ func runContenders(t *testing.T, nodes []*servers.Server, libraries ...string) (
 // Processes that use redsync and processes that use redlatch contend for one lock. No two processes hold the lock at
 // the same time, and each process acquires it.
 func TestProcessesOfBothLibrariesContend(t *testing.T) {
-	onNodesOf(t, oldestAndNewest, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodesOf(t, suite.OldestAndNewest, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		turns, err := runContenders(t, nodes, "redsync", "redlatch", "redsync", "redlatch")
 		if err != nil {
 			t.Fatalf("%v; turns: %v", err, turns)
 		}
 		t.Logf("turns: %v", turns)
-		nothingLeft(t, nodes)
+		expect.NothingLeft(t, nodes)
 	})
 }
 

@@ -1,4 +1,4 @@
-package integration
+package redsync
 
 import (
 	"bufio"
@@ -16,6 +16,8 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/redigo"
@@ -33,10 +35,9 @@ const (
 	contenderExpiry = time.Minute
 
 	manyTries = 1_000_000
-	workTime  = time.Millisecond
 
 	// upgradeWork is how long a contender holds the lock in the upgrade steps that use three or five nodes. It is so
-	// long that the lock is almost never free. The earlier steps use the shorter workTime, because redsync clients poll
+	// long that the lock is almost never free. The earlier steps use the shorter app.WorkTime, because redsync clients poll
 	// and would rarely find the lock free.
 	upgradeWork = 80 * time.Millisecond
 )
@@ -71,7 +72,7 @@ func contend(library, name string, addresses []string) error {
 		if _, err := send(report); err != nil {
 			return err
 		}
-		work := workTime
+		work := app.WorkTime
 		if strings.ContainsAny(library, "35") {
 			work = upgradeWork
 		}
@@ -91,17 +92,13 @@ func contend(library, name string, addresses []string) error {
 	}
 }
 
-// contenderDelay is the retry delay of a contender. It is shorter than the default, so that contenders acquire the lock
-// often.
-func contenderDelay(int) time.Duration { return time.Millisecond + rand.N(9*time.Millisecond) }
-
 // contenderLock returns functions that lock and unlock a mutex of the given library. The first function returns the
 // fencing token, or 0 if the lock has no token. The process must call the third function before it exits.
 //
 // If library is "redsync/1", redsync uses only the first node. If library is "upgrade/1+3", the mutex is a redlatch
-// mutex with fencing tokens, configured for step "1+3" of an upgrade. See stepLocker for the step names.
+// mutex with fencing tokens, configured for step "1+3" of an upgrade. See app.StepLocker for the step names.
 func contenderLock(library, name string, addresses []string) (lock func() (uint64, error), unlock func() (bool, error), end func() error, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), contentionTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), suite.ContentionTimeout)
 	_ = cancel // the context is needed until the process ends
 	end = func() error { return nil }
 	dial := func(address string) *redis.Pool {
@@ -113,8 +110,8 @@ func contenderLock(library, name string, addresses []string) (lock func() (uint6
 	library, step, _ := strings.Cut(library, "/")
 	switch library {
 	case "upgrade":
-		locker := stepLocker(step, addresses, func(address string) pool.Pool { return redigo.NewPool(dial(address)) })
-		m := locker.NewMutex(name, redlatch.WithExpiry(contenderExpiry), redlatch.WithFence(), locktest.WithRetryDelayFunc(contenderDelay))
+		locker := app.StepLocker(step, addresses, func(address string) pool.Pool { return redigo.NewPool(dial(address)) })
+		m := locker.NewMutex(name, redlatch.WithExpiry(contenderExpiry), redlatch.WithFence(), locktest.WithRetryDelayFunc(app.ContenderDelay))
 		return func() (uint64, error) {
 			err := m.Lock(ctx)
 			return m.Fence(), err
@@ -128,7 +125,7 @@ func contenderLock(library, name string, addresses []string) (lock func() (uint6
 			pools = append(pools, redsyncredigo.NewPool(dial(address)))
 		}
 		m := redsync.New(pools...).NewMutex(name, redsync.WithExpiry(contenderExpiry),
-			redsync.WithTries(manyTries), redsync.WithRetryDelayFunc(contenderDelay))
+			redsync.WithTries(manyTries), redsync.WithRetryDelayFunc(app.ContenderDelay))
 		return plain(m.LockContext), m.Unlock, end, nil
 	case "redlatch":
 		var pools []pool.Pool
@@ -136,16 +133,16 @@ func contenderLock(library, name string, addresses []string) (lock func() (uint6
 			pools = append(pools, redigo.NewPool(dial(address)))
 		}
 		locker := redlatch.New(pools...)
-		m := locker.NewMutex(name, redlatch.WithExpiry(contenderExpiry), locktest.WithRetryDelayFunc(contenderDelay))
+		m := locker.NewMutex(name, redlatch.WithExpiry(contenderExpiry), locktest.WithRetryDelayFunc(app.ContenderDelay))
 		return plain(m.Lock), mutexAdapter{m}.Unlock, func() error { return locker.Close(ctx) }, nil
-	case rootReplaced, allReplaced:
+	case app.RootReplaced, app.AllReplaced:
 		var pools []redsyncredis.Pool
 		for _, address := range addresses {
-			pools = append(pools, dropinPools[library](dial(address)))
+			pools = append(pools, app.DropinPools[library](dial(address)))
 		}
 		rs := dropin.New(pools...)
 		m := rs.NewMutex(name, dropin.WithExpiry(contenderExpiry),
-			dropin.WithTries(manyTries), dropin.WithRetryDelayFunc(contenderDelay))
+			dropin.WithTries(manyTries), dropin.WithRetryDelayFunc(app.ContenderDelay))
 		return plain(m.LockContext), m.Unlock, func() error { return rs.Redlatch().Close(ctx) }, nil
 	case "none":
 		return plain(func(context.Context) error { return nil }), func() (bool, error) { return true, nil }, end, nil

@@ -1,4 +1,4 @@
-package integration
+package redsync
 
 import (
 	"context"
@@ -15,6 +15,10 @@ import (
 	redsyncredigo "github.com/go-redsync/redsync/v4/redis/redigo"
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool/pooltest"
 	dropin "github.com/redlatch/redlatch/redsync"
@@ -78,7 +82,7 @@ type contextMutex interface {
 
 // libraries lists the libraries that the tests compare: redsync itself, and the two ways to use its drop-in
 // replacement.
-var libraries = []string{"redsync", rootReplaced, allReplaced}
+var libraries = []string{"redsync", app.RootReplaced, app.AllReplaced}
 
 // A caseRunner runs a case with one library, and records the results.
 type caseRunner struct {
@@ -103,7 +107,7 @@ func (r *caseRunner) connect() {
 		if slices.Contains(r.down, i) {
 			addr = pooltest.UnusedAddr(r.t)
 		}
-		p := closing(r.t, &redis.Pool{MaxIdle: 4, Dial: func() (redis.Conn, error) {
+		p := app.Closing(r.t, &redis.Pool{MaxIdle: 4, Dial: func() (redis.Conn, error) {
 			if r.library != "redsync" {
 				return redis.Dial("tcp", addr)
 			}
@@ -113,7 +117,7 @@ func (r *caseRunner) connect() {
 		if r.library == "redsync" {
 			r.pools = append(r.pools, redsyncredigo.NewPool(p))
 		} else {
-			r.pools = append(r.pools, dropinPools[r.library](p))
+			r.pools = append(r.pools, app.DropinPools[r.library](p))
 		}
 	}
 }
@@ -204,20 +208,20 @@ func (r *caseRunner) reachable() []*servers.Server {
 // awaitKeys waits until the lock's key has the given value on all reachable nodes.
 func (r *caseRunner) awaitKeys(value string) {
 	r.t.Helper()
-	held(r.t, r.reachable(), r.lockName, value)
+	expect.Held(r.t, r.reachable(), r.lockName, value)
 }
 
 // awaitExpiry waits until the keys have expired on all reachable nodes.
 func (r *caseRunner) awaitExpiry() {
 	r.t.Helper()
-	nothingLeft(r.t, r.reachable())
+	expect.NothingLeft(r.t, r.reachable())
 }
 
 // The method keys records the state of the lock's key on the nodes. It first waits until the state matches the argument
 // want, or until a timeout passes.
 func (r *caseRunner) keys(m contextMutex, want string) {
 	r.t.Helper()
-	wait := testTimeout / 2
+	wait := suite.Timeout / 2
 	if r.library == "redsync" { // a long wait is pointless: redsync deletes no keys in the background
 		wait = time.Second / 2
 	}
@@ -248,7 +252,7 @@ return { kind, kind == 'string' and redis.call('GET', KEYS[1]) or '', redis.call
 // key describes the owner and the time to live of the key on a node. The argument ownValue is the value of the mutex.
 func (r *caseRunner) key(node *servers.Server, ownValue string) string {
 	r.t.Helper()
-	reply, err := redis.Values(do(r.t, node, "EVAL", keyScript, 1, r.lockName), nil)
+	reply, err := redis.Values(admin.Do(r.t, node, "EVAL", keyScript, 1, r.lockName), nil)
 	var kind, value string
 	var ms int64
 	if err == nil {
@@ -279,7 +283,7 @@ func (r *caseRunner) key(node *servers.Server, ownValue string) string {
 func (r *caseRunner) on(nodes []int, args ...any) {
 	r.t.Helper()
 	for _, i := range nodes {
-		do(r.t, r.nodes[i], args[0].(string), args[1:]...)
+		admin.Do(r.t, r.nodes[i], args[0].(string), args[1:]...)
 	}
 }
 
@@ -287,11 +291,12 @@ func (r *caseRunner) onAll(args ...any) { r.t.Helper(); r.on(r.indices(len(r.nod
 
 func (r *caseRunner) onReachable(args ...any) {
 	r.t.Helper()
-	all(r.t, r.reachable(), command(args[0].(string), args[1:]...))
+	admin.All(r.t, r.reachable(), admin.Command(args[0].(string), args[1:]...))
 }
 
 // quorum returns the node indices of the smallest quorum. The next method returns those of the largest minority.
-func (r *caseRunner) quorum() []int   { return r.indices(len(r.nodes)/2 + 1) }
+func (r *caseRunner) quorum() []int { return r.indices(len(r.nodes)/2 + 1) }
+
 func (r *caseRunner) minority() []int { return r.indices((len(r.nodes) - 1) / 2) }
 
 func (r *caseRunner) indices(n int) []int {
@@ -363,10 +368,10 @@ var anyNodeCount = nodeCounts(1, 2, 3, 5)
 // TestDifferential runs every case with redsync and with its drop-in replacement on the same servers, and compares the
 // results. The test fails on any difference that is not listed in the map named differences.
 func TestDifferential(t *testing.T) {
-	skipIfShort(t)
+	suite.SkipIfShort(t)
 	t.Parallel()
-	needServers(t)
-	g := engine.Lease(t, images[len(images)-1])
+	suite.NeedServers(t)
+	g := suite.Engine.Lease(t, suite.Images[len(suite.Images)-1])
 	found := make(chan string, 100_000) // so large that sending never blocks
 	for _, c := range cases {
 		for _, n := range c.numbers {

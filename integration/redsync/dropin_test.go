@@ -1,4 +1,4 @@
-package integration
+package redsync
 
 import (
 	"context"
@@ -13,48 +13,21 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	dropin "github.com/redlatch/redlatch/redsync"
 	dropinredigo "github.com/redlatch/redlatch/redsync/redis/redigo"
 )
 
-// There are two ways in which a program can switch from redsync to the drop-in replacement.
-const (
-	rootReplaced = "root replaced" // the program replaces only redsync's root package and keeps redsync's pools
-	allReplaced  = "all replaced"  // the program replaces both the root package and the pools
-)
-
-// dropinPools contains a function for rootReplaced and a function for allReplaced. Each function returns a pool that
-// the drop-in replacement can use.
-var dropinPools = map[string]func(*redis.Pool) redsyncredis.Pool{
-	rootReplaced: func(p *redis.Pool) redsyncredis.Pool { return redsyncredigo.NewPool(p) },
-	allReplaced:  func(p *redis.Pool) redsyncredis.Pool { return dropinredigo.NewPool(p) },
-}
-
-var replacements = []string{rootReplaced, allReplaced}
+var replacements = []string{app.RootReplaced, app.AllReplaced}
 
 var _ mutex = (*dropin.Mutex)(nil)
 
-// These options of the drop-in replacement have the same effect as longTimeout, mediumTimeout and shortTimeout.
-var (
-	longTimeoutDropin   = dropin.WithRedlatch(longTimeout)
-	mediumTimeoutDropin = dropin.WithRedlatch(mediumTimeout)
-	shortTimeoutDropin  = dropin.WithRedlatch(shortTimeout)
-)
-
-// dropinOn returns a Redsync of the drop-in replacement for the given nodes, and the redigo pools that it uses.
-func dropinOn(t testing.TB, nodes []*servers.Server, replacement string) (*dropin.Redsync, []*redis.Pool) {
-	var redigos []*redis.Pool
-	var pools []redsyncredis.Pool
-	for i, s := range nodes {
-		redigos = append(redigos, redigoPool(t, s))
-		pools = append(pools, dropinPools[replacement](redigos[i]))
-	}
-	return dropin.New(pools...), redigos
-}
-
 // onDropin runs the test on the oldest and the newest server version, for each of the given numbers of nodes, and for
-// both rootReplaced and allReplaced.
+// both app.RootReplaced and app.AllReplaced.
 func onDropin(t *testing.T, numbers []int, test func(t *testing.T, nodes []*servers.Server, replacement string)) {
 	t.Helper()
 	onDropinAs(t, replacements, numbers, test)
@@ -63,10 +36,10 @@ func onDropin(t *testing.T, numbers []int, test func(t *testing.T, nodes []*serv
 // onDropinAs is like onDropin, but runs the test only for the given replacements.
 func onDropinAs(t *testing.T, replacements []string, numbers []int, test func(t *testing.T, nodes []*servers.Server, replacement string)) {
 	t.Helper()
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		for _, n := range numbers {
 			for _, replacement := range replacements {
-				t.Run(caseName(n, replacement), func(t *testing.T) { test(t, g.Nodes(t, n), replacement) })
+				t.Run(suite.CaseName(n, replacement), func(t *testing.T) { test(t, g.Nodes(t, n), replacement) })
 			}
 		}
 	})
@@ -76,33 +49,33 @@ func onDropinAs(t *testing.T, replacements []string, numbers []int, test func(t 
 func lockDropin(t testing.TB, m *dropin.Mutex, nodes []*servers.Server) {
 	t.Helper()
 	mustDo(t, "Lock", locking(m))
-	held(t, nodes, m.Name(), m.Value())
+	expect.Held(t, nodes, m.Name(), m.Value())
 }
 
 // mustDo calls the given function and stops the test unless the function returns true.
 func mustDo(t testing.TB, name string, call func(context.Context) (bool, error)) {
 	t.Helper()
-	if ok, err := call(testContext(t)); !ok || err != nil {
+	if ok, err := call(suite.Context(t)); !ok || err != nil {
 		t.Fatalf("%s: got %v, %v, want true", name, ok, err)
 	}
 }
 
 // Each call succeeds even though the server closes all idle connections before the call.
 func TestDropinWithConnectionsClosedByTheServer(t *testing.T) {
-	onDropin(t, oneAndThree, func(t *testing.T, nodes []*servers.Server, replacement string) {
-		rs, redigos := dropinOn(t, nodes, replacement)
-		closeIdle := func() { closeIdleConnections(t, nodes, redigos) }
+	onDropin(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server, replacement string) {
+		rs, redigos := app.DropinOn(t, nodes, replacement)
+		closeIdle := func() { admin.CloseIdleConnections(t, nodes, redigos) }
 		for range 3 {
-			m := rs.NewMutex("lock", longTimeoutDropin)
+			m := rs.NewMutex("lock", app.LongTimeoutDropin)
 			closeIdle()
 			lockDropin(t, m, nodes)
-			shortenOnAll(t, nodes, "lock")
+			admin.ShortenOnAll(t, nodes, "lock")
 			closeIdle()
 			mustDo(t, "Extend", m.ExtendContext)
-			extendedOnAll(t, nodes, "lock")
+			expect.ExtendedOnAll(t, nodes, "lock")
 			closeIdle()
 			mustDo(t, "Unlock", m.UnlockContext)
-			nothingLeft(t, nodes)
+			expect.NothingLeft(t, nodes)
 		}
 	})
 }
@@ -110,17 +83,17 @@ func TestDropinWithConnectionsClosedByTheServer(t *testing.T) {
 // Calls do not wait for a node that hangs, although redsync's pool ignores contexts and dials without a timeout.
 // Goroutines and connections do not accumulate. When the node works again, all keys on this node are deleted.
 func TestDropinManyTimesWithOneNodePaused(t *testing.T) {
-	for _, replacement := range unlessShort(replacements, rootReplaced) {
+	for _, replacement := range suite.UnlessShort(replacements, app.RootReplaced) {
 		t.Run(replacement, func(t *testing.T) {
-			onNodesSequentially(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
-				rs, _ := dropinOn(t, nodes, replacement)
-				testDropinManyTimes(t, nodes, rs, func() *dropin.Mutex { return rs.NewMutex("lock", mediumTimeoutDropin) })
+			suite.OnNodesSequentially(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+				rs, _ := app.DropinOn(t, nodes, replacement)
+				testDropinManyTimes(t, nodes, rs, func() *dropin.Mutex { return rs.NewMutex("lock", app.MediumTimeoutDropin) })
 			})
 		})
 		t.Run(replacement+", one mutex", func(t *testing.T) {
-			onNodesSequentially(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
-				rs, _ := dropinOn(t, nodes, replacement)
-				m := rs.NewMutex("lock", mediumTimeoutDropin)
+			suite.OnNodesSequentially(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+				rs, _ := app.DropinOn(t, nodes, replacement)
+				m := rs.NewMutex("lock", app.MediumTimeoutDropin)
 				testDropinManyTimes(t, nodes, rs, func() *dropin.Mutex { return m })
 			})
 		})
@@ -136,41 +109,41 @@ func testDropinManyTimes(t *testing.T, nodes []*servers.Server, rs *dropin.Redsy
 	}
 	cycle := func() { cycleOf(next()) }
 	cycle()
-	nothingLeft(t, nodes)
-	connections := maxConnections(t, nodes)
+	expect.NothingLeft(t, nodes)
+	connections := admin.MaxConnections(t, nodes)
 	goroutines := runtime.NumGoroutine()
-	all(t, nodes[last:], paused.begin)
-	cycleOf(rs.NewMutex("long timeout", longTimeoutDropin)) // fails if a call waits for the paused node
+	admin.All(t, nodes[last:], admin.Paused.Begin)
+	cycleOf(rs.NewMutex("long timeout", app.LongTimeoutDropin)) // fails if a call waits for the paused node
 	// At first, calls still send requests to the paused node, and goroutines wait for the replies. Once redlatch has
 	// marked the node as slow, no new goroutines wait for it. A busy machine reaches that point later, so the limit is
 	// generous: the number of waiting goroutines must stay far below the number of cycles. In the second batch of
 	// cycles, the number must stay almost constant.
-	for range cycles {
+	for range expect.Cycles {
 		cycle()
 	}
 	runtime.GC() // a collection in progress would make ended goroutines count again
 	duringFault := runtime.NumGoroutine()
-	if duringFault > goroutines+cycles/2 {
-		t.Errorf("got %d goroutines after %d cycles, want not many more than the %d before", duringFault, cycles, goroutines)
+	if duringFault > goroutines+expect.Cycles/2 {
+		t.Errorf("got %d goroutines after %d cycles, want not many more than the %d before", duringFault, expect.Cycles, goroutines)
 	}
-	for range cycles {
+	for range expect.Cycles {
 		cycle()
-		wantNoGoroutineLeak(t, duringFault)
+		expect.NoGoroutineLeak(t, duringFault)
 	}
-	wantNoConnectionLeak(t, nodes[:last], connections)
-	all(t, nodes[last:], paused.end)
-	nothingLeftForGood(t, nodes)
-	wantNoConnectionLeak(t, nodes, connections)
+	expect.NoConnectionLeak(t, nodes[:last], connections)
+	admin.All(t, nodes[last:], admin.Paused.End)
+	expect.NothingLeftForGood(t, nodes)
+	expect.NoConnectionLeak(t, nodes, connections)
 
-	eventually(t, "a lock on the node that works again", func() bool {
+	expect.Eventually(t, "a lock on the node that works again", func() bool {
 		m := next()
 		mustDo(t, "Lock", locking(m))
 		defer mustDo(t, "Unlock", m.UnlockContext)
 		mustDo(t, "Extend", m.ExtendContext)
-		return keys(nodes[last]) == 1
+		return admin.KeyCount(nodes[last]) == 1
 	})
-	nothingLeftForGood(t, nodes)
-	eventually(t, "few goroutines", func() bool { return runtime.NumGoroutine() <= goroutines+maxGrowth })
+	expect.NothingLeftForGood(t, nodes)
+	expect.Eventually(t, "few goroutines", func() bool { return runtime.NumGoroutine() <= goroutines+expect.MaxGrowth })
 }
 
 // locking returns a function that calls m.LockContext and reports whether the call has succeeded.
@@ -182,21 +155,21 @@ func locking(m *dropin.Mutex) func(context.Context) (bool, error) {
 }
 
 func TestDropinLockContextOnOneNodePaused(t *testing.T) {
-	onDropinAs(t, oneIfShort(t, replacements), []int{1}, func(t *testing.T, nodes []*servers.Server, replacement string) {
-		rs, _ := dropinOn(t, nodes, replacement)
+	onDropinAs(t, suite.OneIfShort(t, replacements), []int{1}, func(t *testing.T, nodes []*servers.Server, replacement string) {
+		rs, _ := app.DropinOn(t, nodes, replacement)
 		for _, connections := range []string{"new", "open"} { // the first Lock has to open a connection
-			whilePaused(t, nodes[0], func() {
-				err := rs.NewMutex("lock", mediumTimeoutDropin).LockContext(shortContext(t))
-				wantErrorIs(t, connections, err, context.DeadlineExceeded, dropin.ErrFailed)
+			admin.WhilePaused(t, nodes[0], func() {
+				err := rs.NewMutex("lock", app.MediumTimeoutDropin).LockContext(suite.ShortContext(t))
+				expect.ErrorIs(t, connections, err, context.DeadlineExceeded, dropin.ErrFailed)
 				if err != dropin.ErrFailed {
 					t.Errorf("%s: got %v, want an error that is equal to ErrFailed", connections, err)
 				}
 			})
-			nothingLeftForGood(t, nodes)
-			m := rs.NewMutex("lock", mediumTimeoutDropin)
+			expect.NothingLeftForGood(t, nodes)
+			m := rs.NewMutex("lock", app.MediumTimeoutDropin)
 			lockDropin(t, m, nodes)
 			mustDo(t, "Unlock", m.UnlockContext)
-			nothingLeft(t, nodes)
+			expect.NothingLeft(t, nodes)
 		}
 	})
 }
@@ -204,22 +177,22 @@ func TestDropinLockContextOnOneNodePaused(t *testing.T) {
 // The context of LockContext is cancelled before enough nodes have answered to decide the attempt. One node has granted
 // the lock, another client has the lock on the second node, and the third node hangs.
 func TestDropinLockCancelledWithOneNodePaused(t *testing.T) {
-	onDropinAs(t, oneIfShort(t, replacements), []int{3}, func(t *testing.T, nodes []*servers.Server, replacement string) {
+	onDropinAs(t, suite.OneIfShort(t, replacements), []int{3}, func(t *testing.T, nodes []*servers.Server, replacement string) {
 		free, taken, hung := nodes[:1], nodes[1:2], nodes[2:]
-		all(t, taken, command("SET", "lock", "another's"))
-		all(t, hung, paused.begin)
-		rs, _ := dropinOn(t, nodes, replacement)
+		admin.All(t, taken, admin.Command("SET", "lock", "another's"))
+		admin.All(t, hung, admin.Paused.Begin)
+		rs, _ := app.DropinOn(t, nodes, replacement)
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan error, 1)
-		go func() { done <- rs.NewMutex("lock", longTimeoutDropin).LockContext(ctx) }()
-		eventually(t, "the key on the node where the lock was free", func() bool { return keys(free...) == 1 })
+		go func() { done <- rs.NewMutex("lock", app.LongTimeoutDropin).LockContext(ctx) }()
+		expect.Eventually(t, "the key on the node where the lock was free", func() bool { return admin.KeyCount(free...) == 1 })
 		cancel()
-		wantErrorIs(t, "Lock", <-done, context.Canceled, dropin.ErrFailed)
-		nothingLeftForGood(t, free)
+		expect.ErrorIs(t, "Lock", <-done, context.Canceled, dropin.ErrFailed)
+		expect.NothingLeftForGood(t, free)
 
-		all(t, hung, paused.end)
-		nothingLeftForGood(t, []*servers.Server{free[0], hung[0]})
-		held(t, taken, "lock", "another's")
+		admin.All(t, hung, admin.Paused.End)
+		expect.NothingLeftForGood(t, []*servers.Server{free[0], hung[0]})
+		expect.Held(t, taken, "lock", "another's")
 	})
 }
 
@@ -279,22 +252,22 @@ func TestDropinWithInvalidPools(t *testing.T) {
 			return []redsyncredis.Pool{redsyncredigo.NewPool(one), redsyncredigo.NewPool(two), dropinredigo.NewPool(one)}
 		}, "pool #2 is the same as an earlier one"},
 	}
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		for _, test := range tests {
 			t.Run(test.name, func(t *testing.T) {
-				nodes := g.Nodes(t, 2) // resets the statistics that wantNothingSent checks
-				rs := dropin.New(test.pools(redigoPool(t, nodes[0]), redigoPool(t, nodes[1]))...)
+				nodes := g.Nodes(t, 2) // resets the statistics that expect.NothingSent checks
+				rs := dropin.New(test.pools(app.RedigoPool(t, nodes[0]), app.RedigoPool(t, nodes[1]))...)
 				for name, first := range firstCalls {
-					err := first(rs.NewMutex("lock", longTimeoutDropin))
-					wantErrorIs(t, name, err, redlatch.ErrConfig)
+					err := first(rs.NewMutex("lock", app.LongTimeoutDropin))
+					expect.ErrorIs(t, name, err, redlatch.ErrConfig)
 					if name == "Lock" || name == "TryLock" {
-						wantErrorIs(t, name, err, dropin.ErrFailed)
+						expect.ErrorIs(t, name, err, dropin.ErrFailed)
 					}
 					if err != nil && !strings.Contains(err.Error(), test.want) {
 						t.Errorf("%s: got %q, want an error that contains %q", name, err, test.want)
 					}
 				}
-				wantNothingSent(t, nodes)
+				expect.NothingSent(t, nodes)
 			})
 		}
 	})
@@ -319,16 +292,16 @@ var firstCalls = map[string]func(mutex) error{
 }
 
 func TestDropinUnlockWithCancelledContext(t *testing.T) {
-	onDropin(t, oneAndThree, func(t *testing.T, nodes []*servers.Server, replacement string) {
-		rs, _ := dropinOn(t, nodes, replacement)
-		m := rs.NewMutex("lock", longTimeoutDropin)
+	onDropin(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server, replacement string) {
+		rs, _ := app.DropinOn(t, nodes, replacement)
+		m := rs.NewMutex("lock", app.LongTimeoutDropin)
 		lockDropin(t, m, nodes)
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
 		if ok, err := m.UnlockContext(ctx); !ok { // the call can succeed if a quorum answers before it checks ctx
-			wantErrorIs(t, "Unlock", err, context.Canceled)
+			expect.ErrorIs(t, "Unlock", err, context.Canceled)
 		}
-		nothingLeftForGood(t, nodes)
+		expect.NothingLeftForGood(t, nodes)
 	})
 }
 
@@ -338,13 +311,13 @@ func TestDropinUnlockWithCancelledContext(t *testing.T) {
 func TestDropinOneValueAndFirstTryHangs(t *testing.T) {
 	onDropinWithOneValue(t, func(t *testing.T, rs *dropin.Redsync, resume func()) *dropin.Mutex {
 		tried := make(chan int, 10_000) // so large that sending never blocks
-		m := rs.NewMutex("lock", shortTimeoutDropin, oneValue, dropin.WithTries(10_000),
+		m := rs.NewMutex("lock", app.ShortTimeoutDropin, oneValue, dropin.WithTries(10_000),
 			dropin.WithRetryDelayFunc(func(tries int) time.Duration {
 				tried <- tries
 				return 10 * time.Millisecond
 			}))
 		done := make(chan error, 1)
-		go func() { done <- m.LockContext(testContext(t)) }()
+		go func() { done <- m.LockContext(suite.Context(t)) }()
 		<-tried
 		resume()
 		if err := <-done; err != nil {
@@ -358,13 +331,13 @@ func TestDropinOneValueAndFirstTryHangs(t *testing.T) {
 // release of that attempt must delete the key of the second mutex, which then acquires the lock.
 func TestDropinOneValueAndOtherMutexHangs(t *testing.T) {
 	onDropinWithOneValue(t, func(t *testing.T, rs *dropin.Redsync, resume func()) *dropin.Mutex {
-		err := rs.NewMutex("lock", shortTimeoutDropin, oneValue, dropin.WithExpiry(time.Second)).TryLock()
+		err := rs.NewMutex("lock", app.ShortTimeoutDropin, oneValue, dropin.WithExpiry(time.Second)).TryLock()
 		var failure *dropin.RedisError
 		if !errors.As(err, &failure) || failure.Node != 0 {
 			t.Fatalf("TryLock: got %v, want an error because node #0 has not answered", err)
 		}
 		resume()
-		m := rs.NewMutex("lock", shortTimeoutDropin, oneValue, dropin.WithTries(10_000), dropin.WithRetryDelay(time.Millisecond))
+		m := rs.NewMutex("lock", app.ShortTimeoutDropin, oneValue, dropin.WithTries(10_000), dropin.WithRetryDelay(time.Millisecond))
 		mustDo(t, "Lock", locking(m))
 		return m
 	})
@@ -378,17 +351,17 @@ var oneValue = dropin.WithGenValueFunc(func() (string, error) { return "the same
 // The callback runs twice: first with a free lock, and then with a lock that another client holds. In the second case,
 // a release after the timed-out attempt finds nothing to delete.
 func onDropinWithOneValue(t *testing.T, test func(t *testing.T, rs *dropin.Redsync, resume func()) *dropin.Mutex) {
-	onDropinAs(t, oneIfShort(t, replacements), []int{1}, func(t *testing.T, nodes []*servers.Server, replacement string) {
+	onDropinAs(t, suite.OneIfShort(t, replacements), []int{1}, func(t *testing.T, nodes []*servers.Server, replacement string) {
 		for _, taken := range []bool{false, true} {
-			rs, _ := dropinOn(t, nodes, replacement)
+			rs, _ := app.DropinOn(t, nodes, replacement)
 			if taken {
-				all(t, nodes, command("SET", "lock", "another's"))
+				admin.All(t, nodes, admin.Command("SET", "lock", "another's"))
 			}
-			all(t, nodes, paused.begin)
+			admin.All(t, nodes, admin.Paused.Begin)
 			m := test(t, rs, func() {
-				all(t, nodes, paused.end)
+				admin.All(t, nodes, admin.Paused.End)
 				if taken {
-					all(t, nodes, command("DEL", "lock"))
+					admin.All(t, nodes, admin.Command("DEL", "lock"))
 				}
 			})
 			wantKept(t, nodes, m)
@@ -396,32 +369,32 @@ func onDropinWithOneValue(t *testing.T, test func(t *testing.T, rs *dropin.Redsy
 	})
 }
 
-// wantKept checks that the keys of a lock stay on all nodes for a second. With shortTimeout, all releases of earlier
+// wantKept checks that the keys of a lock stay on all nodes for a second. With app.ShortTimeout, all releases of earlier
 // attempts arrive within this time. Afterwards, wantKept extends and unlocks the lock.
 func wantKept(t *testing.T, nodes []*servers.Server, m *dropin.Mutex) {
 	t.Helper()
 	for start := time.Now(); time.Since(start) < time.Second; {
-		if n := keys(nodes...); n != len(nodes) {
+		if n := admin.KeyCount(nodes...); n != len(nodes) {
 			t.Fatalf("got %d keys %v after Lock, want %d", n, time.Since(start), len(nodes))
 		}
 		time.Sleep(10 * time.Millisecond) // gives a delayed release time to arrive before the next check
 	}
-	held(t, nodes, m.Name(), m.Value())
-	longTimeoutDropin.Apply(m) // a busy machine can exceed the short timeout, and no retry would follow the release
+	expect.Held(t, nodes, m.Name(), m.Value())
+	app.LongTimeoutDropin.Apply(m) // a busy machine can exceed the short timeout, and no retry would follow the release
 	for _, call := range []func(context.Context) (bool, error){m.ExtendContext, m.UnlockContext} {
-		if ok, err := call(testContext(t)); !ok || err != nil {
+		if ok, err := call(suite.Context(t)); !ok || err != nil {
 			t.Fatalf("Extend, then Unlock: got %v, %v, want true", ok, err)
 		}
 	}
-	nothingLeftForGood(t, nodes)
+	expect.NothingLeftForGood(t, nodes)
 }
 
 // In the drop-in replacement, a Mutex has a method Redlatch, which returns a redlatch.Mutex. Both mutexes represent the
 // same lock: if one mutex acquires it, the other mutex can extend and unlock it.
 func TestDropinAndItsRedlatchAreOneLock(t *testing.T) {
-	onDropin(t, oneAndThree, func(t *testing.T, nodes []*servers.Server, replacement string) {
-		rs, _ := dropinOn(t, nodes, replacement)
-		m := rs.NewMutex("lock", longTimeoutDropin, dropin.WithTries(1))
+	onDropin(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server, replacement string) {
+		rs, _ := app.DropinOn(t, nodes, replacement)
+		m := rs.NewMutex("lock", app.LongTimeoutDropin, dropin.WithTries(1))
 		for _, c := range []struct {
 			name     string
 			one, two mutex
@@ -431,16 +404,16 @@ func TestDropinAndItsRedlatchAreOneLock(t *testing.T) {
 		} {
 			mustLock(t, c.one)
 			wantSame(t, c.name, m)
-			held(t, nodes, "lock", c.two.Value())
+			expect.Held(t, nodes, "lock", c.two.Value())
 			if err := c.two.TryLock(); !isDropinTaken(err) && !isTaken(err) {
 				t.Errorf("%s: TryLock by the other: got %v, want an error because the lock is taken", c.name, err)
 			}
-			shortenOnAll(t, nodes, "lock")
+			admin.ShortenOnAll(t, nodes, "lock")
 			until := c.two.Until()
 			if ok, err := c.two.Extend(); !ok || err != nil {
 				t.Fatalf("%s: Extend by the other: got %v, %v, want true", c.name, ok, err)
 			}
-			extendedOnAll(t, nodes, "lock")
+			expect.ExtendedOnAll(t, nodes, "lock")
 			wantSame(t, c.name, m)
 			if !c.one.Until().After(until) {
 				t.Errorf("%s: got until %v, want one after %v", c.name, c.one.Until(), until)
@@ -448,7 +421,7 @@ func TestDropinAndItsRedlatchAreOneLock(t *testing.T) {
 			if ok, err := c.two.Unlock(); !ok || err != nil {
 				t.Fatalf("%s: Unlock by the other: got %v, %v, want true", c.name, ok, err)
 			}
-			nothingLeft(t, nodes)
+			expect.NothingLeft(t, nodes)
 			if ok, err := c.one.Extend(); ok || !errors.Is(err, redlatch.ErrNotHeld) {
 				t.Errorf("%s: Extend after Unlock by the other: got %v, %v, want ErrNotHeld", c.name, ok, err)
 			}
@@ -477,31 +450,31 @@ func isDropinTaken(err error) bool {
 // In the drop-in replacement, a Redsync has a method Redlatch, which returns a redlatch.Locker. The mutexes of the
 // Redsync and the mutexes of the Locker exclude each other.
 func TestDropinAndItsLockerExcludeEachOther(t *testing.T) {
-	onDropin(t, oneAndThree, func(t *testing.T, nodes []*servers.Server, replacement string) {
-		rs, _ := dropinOn(t, nodes, replacement)
-		m := rs.NewMutex("lock", longTimeoutDropin)
+	onDropin(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server, replacement string) {
+		rs, _ := app.DropinOn(t, nodes, replacement)
+		m := rs.NewMutex("lock", app.LongTimeoutDropin)
 		lockDropin(t, m, nodes)
-		r := rs.Redlatch().NewMutex("lock", longTimeout)
-		wantTaken(t, "TryLock", r.TryLock(t.Context()), len(nodes))
+		r := rs.Redlatch().NewMutex("lock", app.LongTimeout)
+		expect.Taken(t, "TryLock", r.TryLock(t.Context()), len(nodes))
 		mustDo(t, "Unlock", m.UnlockContext)
-		nothingLeft(t, nodes)
-		lockOnAll(t, r, nodes)
+		expect.NothingLeft(t, nodes)
+		app.LockOnAll(t, r, nodes)
 		if err := m.TryLock(); !isDropinTaken(err) {
 			t.Errorf("TryLock: got %v, want ErrTaken", err)
 		}
-		unlock(t, r)
-		nothingLeft(t, nodes)
+		app.Unlock(t, r)
+		expect.NothingLeft(t, nodes)
 	})
 }
 
 func TestDropinWithRedlatchsExpiry(t *testing.T) {
-	onDropin(t, oneAndThree, func(t *testing.T, nodes []*servers.Server, replacement string) {
-		rs, _ := dropinOn(t, nodes, replacement)
+	onDropin(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server, replacement string) {
+		rs, _ := app.DropinOn(t, nodes, replacement)
 		m := rs.NewMutex("lock", dropin.WithExpiry(time.Hour), dropin.WithRedlatch(redlatch.WithExpiry(time.Minute)))
 		before := time.Now()
 		lockDropin(t, m, nodes)
 		for _, s := range nodes {
-			if ttl := timeToLive(t, s, "lock"); ttl > time.Minute || ttl < 30*time.Second {
+			if ttl := admin.TimeToLive(t, s, "lock"); ttl > time.Minute || ttl < 30*time.Second {
 				t.Errorf("got time to live %v, want almost a minute", ttl)
 			}
 		}
@@ -509,30 +482,30 @@ func TestDropinWithRedlatchsExpiry(t *testing.T) {
 			t.Errorf("got until %v after Lock began, want almost a minute", valid)
 		}
 		mustDo(t, "Unlock", m.UnlockContext)
-		nothingLeft(t, nodes)
+		expect.NothingLeft(t, nodes)
 	})
 }
 
 // If the drop-in replacement has no driver for a program's client library, the program can keep redsync's pools. A lock
 // that is held through such a pool still excludes clients that use redlatch's drivers.
 func TestDropinOnPoolsOfOldClients(t *testing.T) {
-	onNodesOf(t, oldestAndNewest, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodesOf(t, suite.OldestAndNewest, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		for library, open := range oldPools {
 			var pools []redsyncredis.Pool
 			for _, s := range nodes {
 				pools = append(pools, open(t, s))
 			}
 			rs := dropin.New(pools...)
-			m := rs.NewMutex("lock", longTimeoutDropin)
+			m := rs.NewMutex("lock", app.LongTimeoutDropin)
 			lockDropin(t, m, nodes)
-			wantTaken(t, library+": TryLock of another client", locker(t, nodes).NewMutex("lock", longTimeout).TryLock(t.Context()), len(nodes))
-			shortenOnAll(t, nodes, "lock")
+			expect.Taken(t, library+": TryLock of another client", app.Locker(t, nodes).NewMutex("lock", app.LongTimeout).TryLock(t.Context()), len(nodes))
+			admin.ShortenOnAll(t, nodes, "lock")
 			mustDo(t, library+": Extend", m.ExtendContext)
-			extendedOnAll(t, nodes, "lock")
+			expect.ExtendedOnAll(t, nodes, "lock")
 			mustDo(t, library+": Unlock", m.UnlockContext)
-			nothingLeft(t, nodes)
+			expect.NothingLeft(t, nodes)
 
-			err := rs.NewMutex("lock", longTimeoutDropin, dropin.WithRedlatch(redlatch.WithFence())).TryLock()
+			err := rs.NewMutex("lock", app.LongTimeoutDropin, dropin.WithRedlatch(redlatch.WithFence())).TryLock()
 			if err == nil || !strings.Contains(err.Error(), "use a pool of the packages below redlatch/redsync/redis") {
 				t.Errorf("%s: a lock with a fencing token: got %v, want advice to use another pool", library, err)
 			}

@@ -1,4 +1,4 @@
-package integration
+package redsync
 
 import (
 	"os"
@@ -7,6 +7,9 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	dropin "github.com/redlatch/redlatch/redsync"
 )
@@ -14,7 +17,7 @@ import (
 // lockAndExit is the main function of a process that locks a mutex, unlocks it, and ends.
 func lockAndExit(replacement, address string) error {
 	p := &redis.Pool{Dial: func() (redis.Conn, error) { return redis.Dial("tcp", address) }}
-	m := dropin.New(dropinPools[replacement](p)).NewMutex("lock", longTimeoutDropin)
+	m := dropin.New(app.DropinPools[replacement](p)).NewMutex("lock", app.LongTimeoutDropin)
 	if err := m.Lock(); err != nil {
 		return err
 	}
@@ -30,10 +33,10 @@ func TestProcessEndsAfterUnlock(t *testing.T) {
 	}
 	onDropin(t, []int{1}, func(t *testing.T, nodes []*servers.Server, replacement string) {
 		cmd := exec.Command(program, replacement, nodes[0].Addr())
-		cmd.Env = append(os.Environ(), roleVariable+"=brief")
+		cmd.Env = append(os.Environ(), suite.RoleVariable+"=brief")
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v", out, err)
 		}
-		nothingLeft(t, nodes)
+		expect.NothingLeft(t, nodes)
 	})
 }

@@ -1,4 +1,4 @@
-package integration
+package redsync
 
 import (
 	"fmt"
@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
@@ -90,13 +93,13 @@ func (f *fleet) round() {
 
 // handleMessages reads and answers the messages of the processes until the callback returns true. The test fails at
 // once if f.handle returns an error, for example because two processes hold the lock. If the callback has not returned
-// true within contentionTimeout, the test fails with timeoutMessage.
+// true within suite.ContentionTimeout, the test fails with timeoutMessage.
 func (f *fleet) handleMessages(timeoutMessage string, done func() bool) {
 	f.t.Helper()
-	for limit := time.After(contentionTimeout); !done(); {
+	for limit := time.After(suite.ContentionTimeout); !done(); {
 		select {
 		case <-limit:
-			f.t.Fatalf("after %v %s; turns: %v", contentionTimeout, timeoutMessage, f.checker.turns)
+			f.t.Fatalf("after %v %s; turns: %v", suite.ContentionTimeout, timeoutMessage, f.checker.turns)
 		case m := <-f.messages:
 			if err := f.handle(m); err != nil {
 				f.t.Fatalf("%v; turns: %v", err, f.checker.turns)
@@ -162,19 +165,19 @@ func (f *fleet) handle(m message) error {
 // replacement. One of these processes is then replaced by a process that uses redsync again. No two processes hold the
 // lock at the same time. Each process acquires the lock, regardless of the libraries that the other processes use.
 func TestReplaceProcessesByDropinAndBack(t *testing.T) {
-	onNodesOf(t, oldestAndNewest, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+	suite.OnNodesOf(t, suite.OldestAndNewest, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		f := newFleet(t, nodes)
 		var names []string
 		for range 4 {
 			names = append(names, f.join("redsync"))
 		}
 		f.round()
-		for i, library := range []string{rootReplaced, allReplaced, rootReplaced, allReplaced} {
+		for i, library := range []string{app.RootReplaced, app.AllReplaced, app.RootReplaced, app.AllReplaced} {
 			names[i] = f.replace(names[i], library)
 		}
 		f.replace(names[0], "redsync")
 		f.stop()
 		t.Logf("turns: %v", f.checker.turns)
-		nothingLeft(t, nodes)
+		expect.NothingLeft(t, nodes)
 	})
 }

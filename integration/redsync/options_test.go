@@ -1,4 +1,4 @@
-package integration
+package redsync
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
@@ -92,10 +93,10 @@ var testedCalls = map[string]func(context.Context, contextMutex) (any, error){
 // the two ways to use the drop-in replacement. The test fails if the results differ in any way that is not listed in
 // optionDifferences.
 func TestDifferentialOfOptions(t *testing.T) {
-	skipIfShort(t)
+	suite.SkipIfShort(t)
 	t.Parallel()
-	needServers(t)
-	nodes := engine.Lease(t, images[len(images)-1]).Nodes(t, servers.Max)
+	suite.NeedServers(t)
+	nodes := suite.Engine.Lease(t, suite.Images[len(suite.Images)-1]).Nodes(t, servers.Max)
 	found := make(chan string, 100_000) // so large that sending never blocks
 	t.Run("situations", func(t *testing.T) {
 		for name, situation := range situations {

@@ -1,4 +1,4 @@
-package integration
+package redsync
 
 import (
 	"context"
@@ -12,6 +12,10 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/app"
+	"github.com/redlatch/redlatch/integration/internal/expect"
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	inner "github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
@@ -35,11 +39,15 @@ var _ mutex = (*redsync.Mutex)(nil)
 // A mutexAdapter is a redlatch.Mutex with the methods of a redsync.Mutex.
 type mutexAdapter struct{ *redlatch.Mutex }
 
-func (a mutexAdapter) Lock() error           { return a.Mutex.Lock(context.Background()) }
-func (a mutexAdapter) TryLock() error        { return a.Mutex.TryLock(context.Background()) }
+func (a mutexAdapter) Lock() error { return a.Mutex.Lock(context.Background()) }
+
+func (a mutexAdapter) TryLock() error { return a.Mutex.TryLock(context.Background()) }
+
 func (a mutexAdapter) Unlock() (bool, error) { return confirmed(a.Mutex.Unlock(context.Background())) }
+
 func (a mutexAdapter) Extend() (bool, error) { return confirmed(a.Mutex.Extend(context.Background())) }
-func (a mutexAdapter) Valid() (bool, error)  { return confirmed(locktest.Valid(a.Mutex)) }
+
+func (a mutexAdapter) Valid() (bool, error) { return confirmed(locktest.Valid(a.Mutex)) }
 
 func confirmed(err error) (bool, error) { return err == nil, err }
 
@@ -51,15 +59,15 @@ type newMutexFunc func(name, value string) mutex
 func newMutexFuncs(t *testing.T, nodes []*servers.Server) map[string]newMutexFunc {
 	var pools []redsyncredis.Pool
 	for _, s := range nodes {
-		pools = append(pools, redsyncredigo.NewPool(redigoPool(t, s)))
+		pools = append(pools, redsyncredigo.NewPool(app.RedigoPool(t, s)))
 	}
-	rs, rl := redsync.New(pools...), locker(t, nodes)
+	rs, rl := redsync.New(pools...), app.Locker(t, nodes)
 	return map[string]newMutexFunc{
 		"redsync": func(name, value string) mutex {
 			return rs.NewMutex(name, redsync.WithExpiry(time.Minute), redsync.WithTries(1), redsync.WithValue(value))
 		},
 		"redlatch": func(name, value string) mutex {
-			return mutexAdapter{rl.NewMutex(name, longTimeout, redlatch.WithNoWait(), redlatch.WithValue(value))}
+			return mutexAdapter{rl.NewMutex(name, app.LongTimeout, redlatch.WithNoWait(), redlatch.WithValue(value))}
 		},
 	}
 }
@@ -75,10 +83,10 @@ func otherLibrary(library string) string {
 // onBoth runs the test twice for each image and number of nodes. In the first run, the test's first newMutexFunc
 // returns redsync mutexes and its second returns redlatch mutexes. The second run swaps the libraries.
 func onBoth(t *testing.T, test func(t *testing.T, nodes []*servers.Server, one, two newMutexFunc)) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
-		for _, n := range oneAndThree {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
+		for _, n := range suite.OneAndThree {
 			for _, library := range []string{"redsync", "redlatch"} {
-				t.Run(caseName(n, library), func(t *testing.T) {
+				t.Run(suite.CaseName(n, library), func(t *testing.T) {
 					nodes := g.Nodes(t, n)
 					makers := newMutexFuncs(t, nodes)
 					test(t, nodes, makers[library], makers[otherLibrary(library)])
@@ -95,32 +103,32 @@ func TestKeyMatchesRedsync(t *testing.T) {
 	onBoth(t, func(t *testing.T, nodes []*servers.Server, one, _ newMutexFunc) {
 		m := one(name, "")
 		mustLock(t, m)
-		held(t, nodes, name, m.Value())
+		expect.Held(t, nodes, name, m.Value())
 		for _, s := range nodes {
-			if all, err := keysOf(s); err != nil || len(all) != 1 || all[0] != name {
+			if all, err := admin.KeysOf(s); err != nil || len(all) != 1 || all[0] != name {
 				t.Errorf("got keys %q, %v, want only that of the lock", all, err)
 			}
-			if kind := do(t, s, "TYPE", name); kind != "string" {
+			if kind := admin.Do(t, s, "TYPE", name); kind != "string" {
 				t.Errorf("got a key of type %v, want string", kind)
 			}
-			if ttl := timeToLive(t, s, name); ttl > time.Minute || ttl < 40*time.Second {
+			if ttl := admin.TimeToLive(t, s, name); ttl > time.Minute || ttl < 40*time.Second {
 				t.Errorf("got time to live %v, want almost a minute", ttl)
 			}
 		}
 		if ok, err := m.Unlock(); !ok || err != nil {
 			t.Errorf("Unlock: got %v, %v, want true", ok, err)
 		}
-		nothingLeft(t, nodes)
+		expect.NothingLeft(t, nodes)
 	})
 }
 
 // If redsync and redlatch use the same value for a lock, the servers store the same bytes.
 func TestDumpMatchesRedsync(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		nodes := g.Nodes(t, 1)
 		value := func() (string, error) { return "the same value", nil }
-		rs := redsync.New(redsyncredigo.NewPool(redigoPool(t, nodes[0]))).NewMutex("lock", redsync.WithGenValueFunc(value))
-		rl := mutexAdapter{locker(t, nodes).NewMutex("lock", locktest.WithGenValueFunc(value))}
+		rs := redsync.New(redsyncredigo.NewPool(app.RedigoPool(t, nodes[0]))).NewMutex("lock", redsync.WithGenValueFunc(value))
+		rl := mutexAdapter{app.Locker(t, nodes).NewMutex("lock", locktest.WithGenValueFunc(value))}
 		var dumps, encodings []string
 		for _, m := range []mutex{rs, rl} {
 			mustLock(t, m)
@@ -148,22 +156,22 @@ func TestLibrariesExcludeEachOther(t *testing.T) {
 	onBoth(t, func(t *testing.T, nodes []*servers.Server, one, two newMutexFunc) {
 		holder, waiter := one("lock", ""), two("lock", "")
 		mustLock(t, holder)
-		held(t, nodes, "lock", holder.Value())
+		expect.Held(t, nodes, "lock", holder.Value())
 		for name, call := range map[string]func() error{"Lock": waiter.Lock, "TryLock": waiter.TryLock} {
 			if err := call(); !isTaken(err) {
 				t.Errorf("%s: got %v, want an error because the lock is taken", name, err)
 			}
 		}
-		held(t, nodes, "lock", holder.Value())
+		expect.Held(t, nodes, "lock", holder.Value())
 		if ok, err := holder.Unlock(); !ok || err != nil {
 			t.Errorf("Unlock: got %v, %v, want true", ok, err)
 		}
-		nothingLeft(t, nodes)
+		expect.NothingLeft(t, nodes)
 		mustLock(t, waiter)
 		if ok, err := waiter.Unlock(); !ok || err != nil {
 			t.Errorf("Unlock: got %v, %v, want true", ok, err)
 		}
-		nothingLeft(t, nodes)
+		expect.NothingLeft(t, nodes)
 	})
 }
 
@@ -172,13 +180,13 @@ func TestOtherLibraryCannotChangeLock(t *testing.T) {
 	onBoth(t, func(t *testing.T, nodes []*servers.Server, one, two newMutexFunc) {
 		holder, nonHolder := one("lock", ""), two("lock", "another value")
 		mustLock(t, holder)
-		held(t, nodes, "lock", holder.Value())
+		expect.Held(t, nodes, "lock", holder.Value())
 		for _, name := range []string{"Valid", "Extend", "Unlock"} {
 			if err := firstCalls[name](nonHolder); !isTaken(err) {
 				t.Errorf("%s: got %v, want an error because the lock is taken", name, err)
 			}
 		}
-		held(t, nodes, "lock", holder.Value())
+		expect.Held(t, nodes, "lock", holder.Value())
 		if ok, err := holder.Unlock(); !ok || err != nil {
 			t.Errorf("Unlock: got %v, %v, want true", ok, err)
 		}
@@ -191,8 +199,8 @@ func TestOtherLibraryTakesOverValue(t *testing.T) {
 	onBoth(t, func(t *testing.T, nodes []*servers.Server, one, two newMutexFunc) {
 		first := one("lock", "")
 		mustLock(t, first)
-		held(t, nodes, "lock", first.Value())
-		shortenOnAll(t, nodes, "lock")
+		expect.Held(t, nodes, "lock", first.Value())
+		admin.ShortenOnAll(t, nodes, "lock")
 
 		second := two("lock", first.Value())
 		if ok, err := second.Valid(); !ok || err != nil {
@@ -201,17 +209,17 @@ func TestOtherLibraryTakesOverValue(t *testing.T) {
 		if ok, err := second.Extend(); !ok || err != nil {
 			t.Errorf("Extend: got %v, %v, want true", ok, err)
 		}
-		extendedOnAll(t, nodes, "lock")
-		shortenOnAll(t, nodes, "lock")
+		expect.ExtendedOnAll(t, nodes, "lock")
+		admin.ShortenOnAll(t, nodes, "lock")
 		if ok, err := first.Extend(); !ok || err != nil {
 			t.Errorf("the first holder's Extend: got %v, %v, want true", ok, err)
 		}
 		// Wait for all nodes. If a request of Extend arrived after the Unlock below, the node would set the key again.
-		extendedOnAll(t, nodes, "lock")
+		expect.ExtendedOnAll(t, nodes, "lock")
 		if ok, err := second.Unlock(); !ok || err != nil {
 			t.Errorf("Unlock: got %v, %v, want true", ok, err)
 		}
-		nothingLeft(t, nodes)
+		expect.NothingLeft(t, nodes)
 		ok, err := first.Unlock()
 		if ok || !errors.Is(err, redsync.ErrLockAlreadyExpired) && !errors.Is(err, redlatch.ErrLost) {
 			t.Errorf("the first holder's Unlock: got %v, %v, want an error because the lock has expired", ok, err)

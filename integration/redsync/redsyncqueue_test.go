@@ -1,4 +1,4 @@
-package integration
+package redsync
 
 import (
 	"context"
@@ -9,13 +9,14 @@ import (
 
 	redsyncredis "github.com/go-redsync/redsync/v4/redis"
 
+	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // The scripts for wait queues return the same replies with every kind of redsync pool.
 func TestQueueThroughRedsyncPools(t *testing.T) {
-	onEachImage(t, func(t *testing.T, g *servers.Group) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		pools := redsyncPools()
 		for _, library := range slices.Sorted(maps.Keys(pools)) {
 			t.Run(library, func(t *testing.T) {

@@ -1,4 +1,4 @@
-package integration
+package app
 
 import (
 	"context"
@@ -8,16 +8,13 @@ import (
 
 	rueidisclient "github.com/redis/rueidis"
 	"github.com/valkey-io/valkey-go"
-
-	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/pool"
 )
 
-// newRueidis returns a client that works until the test ends. A dial function in option must build on dialDuring.
-func newRueidis(t testing.TB, option rueidisclient.ClientOption) rueidisclient.Client {
+// NewRueidis returns a client that works until the test ends. A dial function in option must build on DialDuring.
+func NewRueidis(t testing.TB, option rueidisclient.ClientOption) rueidisclient.Client {
 	t.Helper()
 	if option.DialCtxFn == nil {
-		option.DialCtxFn = dialDuring(t)
+		option.DialCtxFn = DialDuring(t)
 	}
 	c, err := rueidisclient.NewClient(option)
 	if err != nil {
@@ -27,11 +24,11 @@ func newRueidis(t testing.TB, option rueidisclient.ClientOption) rueidisclient.C
 	return c
 }
 
-// newValkey is like newRueidis, but for valkey-go.
-func newValkey(t testing.TB, option valkey.ClientOption) valkey.Client {
+// NewValkey is like NewRueidis, but for valkey-go.
+func NewValkey(t testing.TB, option valkey.ClientOption) valkey.Client {
 	t.Helper()
 	if option.DialCtxFn == nil {
-		option.DialCtxFn = dialDuring(t)
+		option.DialCtxFn = DialDuring(t)
 	}
 	c, err := valkey.NewClient(option)
 	if err != nil {
@@ -41,12 +38,12 @@ func newValkey(t testing.TB, option valkey.ClientOption) valkey.Client {
 	return c
 }
 
-// dialDuring returns a dial function without TLS. When the test ends, the function closes its connections and
+// DialDuring returns a dial function without TLS. When the test ends, the function closes its connections and
 // rejects new dials.
 //
 // Closing the client is not enough. If a dial has failed, rueidis and valkey-go connect again even after Close. The
 // pending releases for a killed server would then reach the next test that uses this server.
-func dialDuring(t testing.TB) func(context.Context, string, *net.Dialer, *tls.Config) (net.Conn, error) {
+func DialDuring(t testing.TB) func(context.Context, string, *net.Dialer, *tls.Config) (net.Conn, error) {
 	running, end := context.WithCancel(context.Background()) // t.Context ends before the Lockers are closed
 	t.Cleanup(end)
 	return func(ctx context.Context, addr string, dialer *net.Dialer, _ *tls.Config) (net.Conn, error) {
@@ -61,7 +58,7 @@ func dialDuring(t testing.TB) func(context.Context, string, *net.Dialer, *tls.Co
 	}
 }
 
-// A testConn is a connection of dialDuring.
+// A testConn is a connection of DialDuring.
 type testConn struct {
 	net.Conn
 	forget func() bool // cancels the closing at the end of the test
@@ -70,31 +67,4 @@ type testConn struct {
 func (c *testConn) Close() error {
 	c.forget()
 	return c.Conn.Close()
-}
-
-// Tests reuse servers, so a client must not work after its test, even if the server was down when the test ended.
-func TestRueidisClientsEndWithTheirTest(t *testing.T) {
-	onNodesOf(t, oldestAndNewest[1:], []int{1}, func(t *testing.T, nodes []*servers.Server) {
-		pools := make(map[string]pool.Pool)
-		wantNoAnswer := func(t *testing.T) {
-			t.Helper()
-			for name, p := range pools {
-				for range 50 { // many more than a client has connections
-					if _, err := p.Ask(t.Context(), pool.Request{Op: pool.Check, Name: "lock", Value: "value", Timeout: testTimeout}); err == nil {
-						t.Errorf("%s: the server has answered", name)
-						break
-					}
-				}
-			}
-		}
-		t.Run("ends with a killed server", func(t *testing.T) {
-			for _, name := range []string{"rueidis", "valkey-go"} {
-				pools[name] = drivers[name](t, nodes[0].Addr())
-			}
-			must(t, nodes[0].Kill())
-			wantNoAnswer(t)
-		})
-		must(t, nodes[0].Start())
-		wantNoAnswer(t)
-	})
 }

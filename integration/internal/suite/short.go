@@ -1,8 +1,7 @@
-package integration
+package suite
 
 import (
 	"flag"
-	"fmt"
 	"hash/crc32"
 	"slices"
 	"strings"
@@ -19,14 +18,14 @@ var onlyOldestAndNewest = flag.Bool("oldest-and-newest", false, "use only the ol
 // selectImages leaves out the server versions that this run does not use. `images.sh -short` gets the two that remain.
 func selectImages() {
 	if testing.Short() || *onlyOldestAndNewest {
-		images = oldestAndNewest
+		Images = OldestAndNewest
 	}
 }
 
-// skipWithoutImage skips a test of one server version if this run does not use that version.
-func skipWithoutImage(t *testing.T, image string) {
+// SkipWithoutImage skips a test of one server version if this run does not use that version.
+func SkipWithoutImage(t *testing.T, image string) {
 	t.Helper()
-	if !slices.Contains(images, image) {
+	if !slices.Contains(Images, image) {
 		longTests.add(t.Name())
 		t.SkipNow()
 	}
@@ -35,9 +34,9 @@ func skipWithoutImage(t *testing.T, image string) {
 // longTests lists the tests that were skipped because of -short or -oldest-and-newest.
 var longTests testList
 
-// skipIfShort skips a test with -short. Use it only for a test that is slow or needs several containers of its own, and
+// SkipIfShort skips a test with -short. Use it only for a test that is slow or needs several containers of its own, and
 // only if another test uses the same feature on real servers.
-func skipIfShort(t *testing.T) {
+func SkipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
 		longTests.add(t.Name())
@@ -50,21 +49,21 @@ func printLongTests() {
 	longTests.mu.Lock()
 	defer longTests.mu.Unlock()
 	if len(longTests.names) > 0 {
-		fmt.Printf("integration: left out to save time: %s\n", strings.Join(longTests.names, ", "))
+		Report("left out to save time: %s", strings.Join(longTests.names, ", "))
 	}
 }
 
-// unlessShort returns all variants, or only the given few with -short.
-func unlessShort[V any](all []V, few ...V) []V {
+// UnlessShort returns all variants, or only the given few with -short.
+func UnlessShort[V any](all []V, few ...V) []V {
 	if testing.Short() {
 		return few
 	}
 	return all
 }
 
-// oneIfShort returns all variants, or only one with -short. The name of the top-level test selects the variant, so each
+// OneIfShort returns all variants, or only one with -short. The name of the top-level test selects the variant, so each
 // run of a test uses the same variant, and the tests together use several.
-func oneIfShort[V any](t *testing.T, all []V) []V {
+func OneIfShort[V any](t *testing.T, all []V) []V {
 	test, _, _ := strings.Cut(t.Name(), "/")
-	return unlessShort(all, all[crc32.ChecksumIEEE([]byte(test))%uint32(len(all))])
+	return UnlessShort(all, all[crc32.ChecksumIEEE([]byte(test))%uint32(len(all))])
 }
