@@ -1,0 +1,103 @@
+package guides
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// repository contains the files of the project, by their paths from its root.
+var repository = os.DirFS("../..")
+
+// designSection returns the text below a heading of the design.
+func designSection(t *testing.T, heading string) string {
+	t.Helper()
+	page, err := fs.ReadFile(repository, "docs/design.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rest, found := strings.Cut(string(page), "\n## "+heading+"\n")
+	if !found {
+		t.Fatalf("the design has no heading %q", heading)
+	}
+	section, _, _ := strings.Cut(rest, "\n## ")
+	return section
+}
+
+// Each function that the design names on the path of a Lock exists, and stands in the main file of its package.
+func TestPathOfALockInDesign(t *testing.T) {
+	link := regexp.MustCompile("\\[`([\\w.]+)`\\]\\(\\.\\./([^)]+)\\)")
+	links := link.FindAllStringSubmatch(designSection(t, "One Lock"), -1)
+	if len(links) == 0 || links[0][1] != "Mutex.Lock" {
+		t.Fatalf("got the links %q, want a path that begins with Mutex.Lock", links)
+	}
+	for _, found := range links {
+		name, file := found[1], found[2]
+		source, err := fs.ReadFile(repository, file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !declares(string(source), name) {
+			t.Errorf("%s does not declare %s", file, name)
+		}
+		if want := mainFileOf(path.Dir(file)); file != want {
+			t.Errorf("%s stands in %s, want %s", name, file, want)
+		}
+	}
+}
+
+// mainFileOf returns the file that a reader of the package in dir opens first.
+func mainFileOf(dir string) string {
+	if dir == "." {
+		return "mutex.go"
+	}
+	return path.Join(dir, path.Base(dir)+".go")
+}
+
+// The design lists exactly the files in which a comment says that exclusion depends on a line.
+func TestFilesOfExclusionInDesign(t *testing.T) {
+	link := regexp.MustCompile(`\]\(\.\./([^)]+\.go)\)`)
+	var listed []string
+	for _, found := range link.FindAllStringSubmatch(designSection(t, "Files on which exclusion depends"), -1) {
+		listed = append(listed, found[1])
+	}
+	marked := filesWith(t, "// Exclusion: ")
+	for _, file := range marked {
+		if !slices.Contains(listed, file) {
+			t.Errorf("%s has a comment about exclusion, but the design does not list that file", file)
+		}
+	}
+	for _, file := range listed {
+		if !slices.Contains(marked, file) {
+			t.Errorf("the design lists %s, but that file has no comment about exclusion", file)
+		}
+	}
+}
+
+// filesWith returns the Go files of the product that contain the text.
+func filesWith(t *testing.T, text string) (files []string) {
+	t.Helper()
+	err := fs.WalkDir(repository, ".", func(file string, _ fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case file == "integration", file == "bin":
+			return fs.SkipDir
+		case path.Ext(file) != ".go":
+			return nil
+		}
+		source, err := fs.ReadFile(repository, file)
+		if strings.Contains(string(source), text) {
+			files = append(files, file)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
