@@ -194,7 +194,7 @@ func (r *Round) enqueue(i int) error {
 //
 // Exclusion: the tasks run one at a time, so a release cannot delete the key of a later grant with the same value.
 func (l *lane) drain(i int, t laneTask) {
-	stack.Reserve() // a request just fits: if larger frames make the stack grow again, free locks lose about 7 % of their rate
+	stack.Reserve() // if larger frames outgrow this stack, free locks lose about 7 % of their rate
 	defer t.nodes.Background.End()
 	for {
 		if t.repair != nil {
