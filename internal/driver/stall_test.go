@@ -11,6 +11,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/driver/role"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -94,4 +95,36 @@ func TestWaitingCallOpensFewConnectionsInAStall(t *testing.T) {
 			time.Sleep(time.Hour)
 		})
 	}
+}
+
+// The program exits as soon as Do returns. A release that the client has not written by then is lost, and the next leader
+// would wait for the expiry.
+func TestShutdownInAStallWritesTheRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var written atomic.Bool
+		l := withoutIdle{newLibrary(nil)}
+		l.Send = func(call *driver.ClientCall) (any, bool, error) {
+			call.Begin()
+			if _, isSet := driver.SetNX(call.Args); isSet {
+				return "OK", false, nil
+			}
+			time.Sleep(time.Millisecond) // the client takes a connection
+			if driver.RoleOf(call.Args) == role.Releases {
+				written.Store(true)
+			}
+			time.Sleep(5 * time.Second)
+			return nil, false, context.DeadlineExceeded
+		}
+		ctx, shutDown := context.WithCancel(t.Context())
+		defer shutDown()
+		err := redlatch.New(driver.NewNode(l, l.library, l.State, l)).Do(ctx, "n", func(context.Context) error {
+			time.Sleep(4 * time.Second) // the first renewal has had no answer for more than a second
+			shutDown()
+			return nil
+		})
+		if err != nil || !written.Load() {
+			t.Errorf("got %v, and the release was written: %v; want nil and true", err, written.Load())
+		}
+		time.Sleep(time.Hour)
+	})
 }

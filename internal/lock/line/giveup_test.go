@@ -3,6 +3,7 @@ package line_test
 import (
 	"context"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -352,5 +353,31 @@ func TestLockIsUsedWhileManyCallsGiveUp(t *testing.T) {
 		if got, want := turns.Load(), int64(35); got < want { // 13 if the calls leave the queue one at a time
 			w.Errorf("got %d turns, want at least %d", got, want)
 		}
+	})
+}
+
+// Calls for many locks give up during a stall of a distant server. While such a call stays in the wait queue, a release can
+// reserve the lock for it.
+func TestCallsLeaveManyQueuesSoonAfterAStall(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		const locks, oneWay = 60, 20 * time.Millisecond
+		holder, waiter := redlatch.New(w.Pools(0)...), redlatch.New(w.Pools(0)...)
+		ctx, giveUp := context.WithCancel(w.Context())
+		var callers sync.WaitGroup
+		for i := range locks {
+			name := strconv.Itoa(i)
+			w.Must(holder.NewMutex(name, redlatch.WithExpiry(time.Minute)).Lock(w.Context()))
+			callers.Go(func() { w.WantErr(waiter.NewMutex(name).Lock(ctx), context.Canceled) })
+		}
+		w.Faulty[0].Delay(oneWay, oneWay)
+		time.Sleep(time.Second)
+		w.Faulty[0].Hang()
+		time.Sleep(time.Second)
+		giveUp()
+		callers.Wait()
+		time.Sleep(time.Second)
+		w.Faulty[0].Resume()
+		w.WantWithin(2*time.Second, func() { w.Must(waiter.Close(w.Context())) })
+		w.Must(holder.Close(w.Context()))
 	})
 }

@@ -72,7 +72,7 @@ func (r *nodeRequest) limit() time.Duration {
 // promptWait returns the context in which a driver starts r, and how long the driver waits for a prompt answer.
 func (r *nodeRequest) promptWait(ctx context.Context) (context.Context, time.Duration) {
 	switch {
-	case r.Linger == request.AfterWork: // it would keep waiting anyway, and watching a context costs time
+	case r.Linger == request.AfterWork: // in a shutdown, ctx has already ended
 		return context.WithoutCancel(ctx), min(r.interval(), unwatched)
 	case r.Op == pool.Release, r.Awaited(): // some clients would drop the command at the deadline
 		return withDeadline{ctx, r.deadline}, r.interval()
@@ -80,7 +80,8 @@ func (r *nodeRequest) promptWait(ctx context.Context) (context.Context, time.Dur
 	return ctx, r.interval()
 }
 
-// unwatched is how long a release after the work waits before it looks at its context.
+// unwatched is how long a release after the work waits before it looks at its context. In that time, the client writes the
+// command even to a silent server, so the release takes effect although the program exits.
 const unwatched = 50 * time.Millisecond
 
 // pace returns the time between two steps while the node is silent.
