@@ -62,7 +62,8 @@ func mainFileOf(dir string) string {
 func TestFilesOfExclusionInDesign(t *testing.T) {
 	link := regexp.MustCompile(`\]\(\.\./([^)]+\.go)\)`)
 	var listed []string
-	for _, found := range link.FindAllStringSubmatch(designSection(t, "Files on which exclusion depends"), -1) {
+	rows := regexp.MustCompile(`(?m)^\|.*`).FindAllString(designSection(t, "Files on which exclusion depends"), -1)
+	for _, found := range link.FindAllStringSubmatch(strings.Join(rows, "\n"), -1) {
 		listed = append(listed, found[1])
 	}
 	marked := filesWith(t, "// Exclusion: ")

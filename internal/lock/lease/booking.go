@@ -65,7 +65,7 @@ func (l *Lease) mayBook() bool {
 // A grant is accepted only within the first 1/grantShare of the validity. A later one would leave the holder too little
 // time.
 //
-// Exclusion: any share of at least 1 is safe.
+// Exclusion: with a share below 1, a grant would be accepted after the validity has ended.
 const grantShare = 4
 
 // grantCounts returns for how long after its request a grant is accepted.

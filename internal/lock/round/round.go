@@ -194,7 +194,7 @@ func (r *Round) enqueue(i int) error {
 //
 // Exclusion: the tasks run one at a time, so a release cannot delete the key of a later grant with the same value.
 func (l *lane) drain(i int, t laneTask) {
-	stack.Reserve() // if larger frames outgrow this stack, free locks lose about 7 % of their rate
+	stack.Reserve() // if the frames below outgrow this stack, it is copied again in each call
 	defer t.nodes.Background.End()
 	for {
 		if t.repair != nil {
