@@ -15,7 +15,9 @@ import (
 const SpareTimeout = 2 * time.Second
 
 // Patience returns how long a request waits for a server that the quorum needs. The node timeout is 0 by default.
-func Patience(nodeTimeout time.Duration) time.Duration { return cmp.Or(nodeTimeout, node.UsualQuorumTimeout) }
+func Patience(nodeTimeout time.Duration) time.Duration {
+	return cmp.Or(nodeTimeout, node.UsualQuorumTimeout)
+}
 
 // Patience returns the [Patience] for the node timeout of c.
 func (c *Configuration) Patience() time.Duration { return Patience(c.nodeTimeout) }
