@@ -83,7 +83,7 @@ func waitForCalls(t *testing.T, n int) {
 		pprof.Lookup("goroutine").WriteTo(&profile, 1)
 		found := 0
 		for group := range strings.SplitSeq(profile.String(), "\n\n") {
-			if strings.Contains(group, strconv.Quote(t.Name())) && strings.Contains(group, "(*commander).transfer") && awaitsBatch.MatchString(group) {
+			if strings.Contains(group, strconv.Quote(t.Name())) && strings.Contains(group, "(*commander).callClient") && awaitsBatch.MatchString(group) {
 				count, _ := strconv.Atoi(groupSize.FindStringSubmatch(group)[1])
 				found += count
 			}
