@@ -162,7 +162,7 @@ func WithTimeoutFactor(factor float64) Option {
 // WithGenValueFunc sets the function that generates the value of a lock's key. One call of Lock can need several
 // values. Each value must be unique among all clients, and must not be empty. The function must not be nil.
 // [WithOwner] does not change these values. A value might still recur, so Unlock waits up to 30 s for the client, and
-// retries no release. For the other limits, see "Generated values" in docs/reference.md.
+// retries no release. For the other limits, see "Generated values" in docs/limits.md.
 //
 // Deprecated: Use [WithOwner] to name the holder.
 func WithGenValueFunc(generate func() (string, error)) Option {

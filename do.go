@@ -6,53 +6,29 @@ import (
 	"slices"
 )
 
-// Do acquires the lock with the given name, calls fn, and releases the lock when fn returns, panics, or calls
-// runtime.Goexit. While fn runs, Do renews the lock whenever a third of its expiry has passed. After fn has returned,
-// Do waits for the servers to confirm the release, within the limits of [WithNodeTimeout]. Once ctx has ended, that wait
-// lasts for about 400 ms. The name of the lock is also the name of its key on the servers.
-// A nil ctx means context.Background.
+// Do acquires the lock with the given name, calls fn, and releases the lock when fn returns or panics. While fn runs, Do
+// renews the lock in the background. The name is the lock's key on the servers.
 //
-// The context of fn is derived from ctx. Pass it to [FromContext] to get the lock's Mutex. Do cancels the context of fn
-// with one of these causes:
+// Do waits for the lock until ctx ends, unless [WithMaxWait] or [WithNoWait] limits the wait. If Do cannot acquire the
+// lock, it does not call fn, and returns the error of [Mutex.Lock], such as [ErrTaken] or [ErrNoQuorum].
 //
-//	the cause of ctx  ctx has ended; Do still holds the lock until fn returns
-//	ErrLost           the lock is lost; see also WithGrace
-//	ErrMaxHold        the limit of WithMaxHold is reached; Do no longer renews the lock
-//	ErrNotHeld        fn has returned, or the Mutex of the lock was unlocked
+// The context of fn is derived from ctx. If the lock is lost, Do cancels that context before another client can acquire
+// the lock, and fn must return promptly. That guarantee does not cover a paused process, or a server that loses the key:
+// see the package documentation. Goroutines that fn starts must end before fn returns.
 //
-// If the lock is lost, Do cancels the context before another client can acquire the lock. The package documentation
-// lists the conditions of this guarantee. A timer in this process cancels the context, so a server that hangs cannot
-// delay the cancellation. The timer fires as soon as either the monotonic clock or the wall clock shows that the lock
-// has expired.
+// After fn has run, the error can match one or more of these:
 //
-// If the lock expires while the process is paused, Do cancels the context as soon as the process resumes. The Err
-// method of fn's context checks the clock, so it reports that the lock has expired even before the timer fires.
-// Contexts that are derived from fn's context do not check the clock. Goroutines that fn starts must end before fn
-// returns.
-//
-// As long as the lock is valid, Do waits for the answer to a renewal, and retries a renewal that has failed. If a renewal
-// finds the lock's key on too few servers, the lock is lost, and Do cancels the context at once. It is safe for fn to
-// call [Mutex.Extend].
-//
-// If Do cannot acquire the lock, it returns the error of [Mutex.Lock] without calling fn. While the servers are down, Do
-// retries until ctx ends or the time of [WithMaxWait] has passed, and its error matches [ErrNoQuorum]. If Do has acquired
-// the lock, its error can match one or more of these errors:
-//
-//	the error of fn  returned unchanged if nothing else has failed
-//	ErrLost          the lock was lost before fn returned; another client may have acquired it while fn was running
+//	the error of fn  unchanged if nothing else has failed; it can be the ErrTaken of another lock
+//	ErrLost          the lock was lost before fn returned
 //	ErrMaxHold       fn took longer than WithMaxHold allows
-//	ErrNotRetained   fn has returned nil, but the servers have not confirmed that they keep the lock (WithMinHold)
+//	ErrNotRetained   the servers have not confirmed WithMinHold
 //
-// If fn uses another lock, its error can match [ErrTaken] too.
+// Even after an error, fn may have finished its work.
 //
-// Even if Do returns an error, fn may have finished its work. If too few servers confirm the release, Do does not
-// return an error. Instead, hooks receive a [ReleaseFailed] event. Other clients may then have to wait until the lock
-// has expired.
+// Locks are not reentrant, and fn must not call [Locker.Close]. [The reference] describes renewal, cancellation and the
+// release in detail.
 //
-// With [WithValue], Do takes over a lock that another process has acquired, instead of waiting for it.
-//
-// Locks are not reentrant: if fn calls Do with its context and the same name, the inner call returns [ErrConfig]
-// instead of deadlocking. Also, fn must not call [Locker.Close], which waits for fn to return.
+// [The reference]: https://github.com/redlatch/redlatch/blob/main/docs/reference.md#renewal-cancellation-and-release
 func (l *Locker) Do(ctx context.Context, name string, fn func(context.Context) error, options ...Option) error {
 	_, err := l.NewMutex(name, options...).do(orBackground(ctx), fn)
 	return err

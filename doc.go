@@ -60,8 +60,8 @@
 // it deletes its keys and leaves the wait queues. On slow servers, this cleanup continues in the background.
 //
 // Each try waits up to 3 s for a server that it needs ([WithNodeTimeout]). With several servers, a call acquires the
-// lock as soon as a majority has granted it, even if the other servers hang. [The reference] lists all guarantees,
-// limits and timeouts.
+// lock as soon as a majority has granted it, even if the other servers hang. [The reference] lists all guarantees and
+// timeouts, and [Limits] lists the rare situations in which a lock fails or is slow.
 //
 // To find out why a call failed, use errors.Is with [ErrTaken], [ErrLost] and the other errors of this package. Use
 // errors.As with a *[NodeError] to find out why a particular server failed. Hooks report events to logs, metrics and
@@ -74,6 +74,7 @@
 //
 // [The guide]: https://github.com/redlatch/redlatch/blob/main/docs/using.md
 // [The reference]: https://github.com/redlatch/redlatch/blob/main/docs/reference.md
+// [Limits]: https://github.com/redlatch/redlatch/blob/main/docs/limits.md
 package redlatch
 
 // In the comments of this package, S1 to S16 refer to the rules of Redlock that docs/design.md lists.

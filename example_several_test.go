@@ -10,13 +10,6 @@ import (
 )
 
 // In all processes together, at most five exports run at the same time.
-func export(ctx context.Context, locker *redlatch.Locker) error {
-	return locker.Do(ctx, "export", func(ctx context.Context) error {
-		fmt.Println("exporting with permit", redlatch.Permit(ctx)) // 0 to 4
-		return nil
-	}, redlatch.WithPermits(5))
-}
-
 func ExampleWithPermits() {
 	ctx, locker := context.Background(), redlatch.New(memory.New())
 
@@ -25,20 +18,18 @@ func ExampleWithPermits() {
 		log.Fatal(err)
 	}
 	defer other.Release()
-	if err := export(ctx, locker); err != nil { // does not wait for the other holder
+
+	err = locker.Do(ctx, "export", func(ctx context.Context) error { // does not wait for the other holder
+		fmt.Println("exporting with permit", redlatch.Permit(ctx)) // 0 to 4
+		return nil
+	}, redlatch.WithPermits(5))
+	if err != nil {
 		log.Fatal(err)
 	}
 	// Output: exporting with permit 1
 }
 
 // Any number of processes read the catalog at the same time, but never while another process writes it.
-func readCatalog(ctx context.Context, locker *redlatch.Locker) error {
-	return locker.Do(ctx, "lock:catalog", func(ctx context.Context) error {
-		fmt.Println("reading; writers wait")
-		return nil
-	}, redlatch.WithShared())
-}
-
 func ExampleWithShared() {
 	ctx, locker := context.Background(), redlatch.New(memory.New())
 
@@ -47,9 +38,15 @@ func ExampleWithShared() {
 		log.Fatal(err)
 	}
 	defer other.Release()
-	if err := readCatalog(ctx, locker); err != nil { // does not wait for the other reader
+
+	err = locker.Do(ctx, "lock:catalog", func(context.Context) error { // does not wait for the other reader
+		fmt.Println("reading; writers wait")
+		return nil
+	}, redlatch.WithShared())
+	if err != nil {
 		log.Fatal(err)
 	}
+
 	_, err = locker.Hold(ctx, "lock:catalog", redlatch.WithNoWait()) // a writer
 	fmt.Println(err)
 	// Output:
@@ -58,20 +55,17 @@ func ExampleWithShared() {
 }
 
 // Transfers in opposite directions cannot deadlock.
-func transfer(ctx context.Context, locker *redlatch.Locker, from, to string) error {
-	return locker.DoAll(ctx, []string{"lock:" + from, "lock:" + to}, func(ctx context.Context) error {
-		fmt.Println("holding", from, "and", to)
-		return nil
-	})
-}
-
 func ExampleLocker_DoAll() {
 	ctx, locker := context.Background(), redlatch.New(memory.New())
 
-	if err := transfer(ctx, locker, "account:7", "account:3"); err != nil {
+	err := locker.DoAll(ctx, []string{"lock:account:7", "lock:account:3"}, func(context.Context) error {
+		fmt.Println("holding both accounts")
+		return nil
+	})
+	if err != nil {
 		log.Fatal(err)
 	}
-	// Output: holding account:7 and account:3
+	// Output: holding both accounts
 }
 
 func ExampleLocker_HoldAll() {

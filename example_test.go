@@ -7,11 +7,7 @@ import (
 	"log"
 	"log/slog"
 	"os"
-	"os/signal"
 	"sync/atomic"
-	"syscall"
-	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
@@ -46,94 +42,7 @@ func Example() {
 	}
 }
 
-var reports atomic.Int32 // the number of reports that were written
-
-func reportExists() bool { return reports.Load() > 0 }
-
-func writeReport(ctx context.Context) error {
-	reports.Add(1)
-	return ctx.Err()
-}
-
-// Every replica calls nightlyReport, but only one of them writes the report.
-func nightlyReport(ctx context.Context, locker *redlatch.Locker) error {
-	return locker.Do(ctx, "nightly-report", func(ctx context.Context) error {
-		if reportExists() { // another replica has written it
-			return nil
-		}
-		return writeReport(ctx) // must return soon after ctx is cancelled
-	})
-}
-
-// untilStopped runs nightlyReport, and cancels its context when the process receives SIGTERM. Kubernetes sends this
-// signal when it stops a pod.
-func untilStopped(locker *redlatch.Locker) error {
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-	defer stop()
-	return nightlyReport(ctx, locker)
-}
-
-// checkConfiguration checks the servers before a program begins to use them.
-func checkConfiguration(ctx context.Context, a, b, c pool.Pool) error {
-	report := redlatch.New(a, b, c).Check(ctx, "app:*", "nightly-report")
-	fmt.Fprint(os.Stderr, report)
-	return report.Err() // if there is an error, do not use the servers
-}
-
-func forBilling(locker *redlatch.Locker) *redlatch.Locker {
-	return locker.With(
-		redlatch.WithPrefix("billing:"), // the lock "invoices" has the key "billing:invoices"
-		redlatch.WithHooks(redlatch.LogTo(slog.Default())),
-	)
-}
-
-var errBusy = errors.New("another order is being processed")
-
-func checkOut(ctx context.Context, locker *redlatch.Locker, placeOrder func(context.Context) error) error {
-	acquired := false // placeOrder can return the ErrTaken of another lock
-	err := locker.Do(ctx, "lock:cart:7", func(ctx context.Context) error {
-		acquired = true
-		return placeOrder(ctx)
-	}, redlatch.WithMaxWait(5*time.Second))
-	if !acquired && errors.Is(err, redlatch.ErrTaken) {
-		return errBusy
-	}
-	return err
-}
-
-func reportWithLimits(ctx context.Context, locker *redlatch.Locker) error {
-	return locker.Do(ctx, "nightly-report", writeReport,
-		redlatch.WithMaxHold(time.Hour),
-		redlatch.WithGrace(2*time.Second),
-	)
-}
-
-// This is a test and not an example, so that the package's documentation does not show it.
-func TestFunctionsInGuides(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ctx, locker := t.Context(), forBilling(redlatch.New(memory.New()))
-		if err := reportWithLimits(ctx, locker); err != nil {
-			t.Error(err)
-		}
-		second := func(context.Context) error { return checkOut(ctx, locker, writeReport) }
-		if err := checkOut(ctx, locker, second); err != errBusy {
-			t.Errorf("a second order: got %v, want errBusy", err)
-		}
-		incomplete := func(context.Context) error { return redlatch.ErrTaken }
-		if err := checkOut(ctx, locker, incomplete); err != redlatch.ErrTaken {
-			t.Errorf("an order that finds another lock taken: got %v, want the error of the order", err)
-		}
-	})
-
-	reports.Store(0)
-	ctx, node := t.Context(), memory.New()
-	if err := errors.Join(nightlyReport(ctx, redlatch.New(node)), untilStopped(redlatch.New(node))); err != nil || reports.Load() != 1 {
-		t.Errorf("got %d reports and %v, want one report", reports.Load(), err)
-	}
-	if err := checkConfiguration(ctx, memory.New(), memory.New(), memory.New()); err != nil {
-		t.Error(err)
-	}
-}
+func writeReport(ctx context.Context) error { return ctx.Err() }
 
 // Tests can use a node in memory instead of a server.
 func ExampleNew() {
@@ -256,6 +165,30 @@ func ExampleLocker_Hold() {
 	// held: false
 }
 
+// One process acquires the lock, and another process continues the work. The lock is not free in between.
+func ExampleHeld_Detach() {
+	ctx, server := context.Background(), memory.New()
+	frontend, worker := redlatch.New(server), redlatch.New(server) // usually in two processes
+
+	held, err := frontend.Hold(ctx, "lock:upload:7", redlatch.WithExpiry(time.Minute)) // the worker must begin within a minute
+	if err != nil {
+		log.Fatal(err)
+	}
+	value, err := held.Detach()
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	err = worker.Do(ctx, "lock:upload:7", func(context.Context) error {
+		fmt.Println("no other client has held the lock in between")
+		return nil
+	}, redlatch.WithValue(value))
+	if err != nil {
+		log.Fatal(err)
+	}
+	// Output: no other client has held the lock in between
+}
+
 // The process is the leader until its function returns.
 func ExampleLocker_Lead() {
 	locker := redlatch.New(memory.New())
@@ -291,9 +224,21 @@ func ExampleMutex_Fence() {
 	// true
 }
 
+// A Mutex is not renewed, so the work must end before the lock expires.
+func ExampleMutex_Lock() {
+	ctx := context.Background()
+	mutex := redlatch.New(memory.New()).NewMutex("lock:cart:7")
+	if err := mutex.Lock(ctx); err != nil {
+		log.Fatal(err)
+	}
+	defer mutex.Unlock(ctx)
+	fmt.Println("holding", mutex.Name())
+	// Output: holding lock:cart:7
+}
+
 // If the context ends while another client holds the lock, the error matches context.DeadlineExceeded as well as
 // ErrTaken.
-func ExampleMutex_Lock() {
+func ExampleMutex_Lock_deadline() {
 	locker := redlatch.New(memory.New())
 	locker.NewMutex("nightly-report").Lock(context.Background())
 

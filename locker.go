@@ -36,8 +36,8 @@ import (
 //
 // Commands in the background, such as pending releases, carry a copy of the context values that the Redis client was
 // seen to read. The copy has its own strings, but the data behind a pointer, a slice or a map must not change after the
-// call. If a hook stops the client's very first command, the copy can lack a value such as a tenant: see the limits in
-// docs/reference.md.
+// call. If a hook stops the client's very first command, the copy can lack a value such as a tenant: see "Hooks and
+// wrappers" in docs/limits.md.
 type Locker struct {
 	*servers             // shared with the Lockers that Locker.With returns
 	defaults lockOptions // the settings of new locks

@@ -182,7 +182,7 @@ func WithCounterTTL(d time.Duration) Option {
 // exceed the expiry by that time, and that time must be less than two thirds of the shortest expiry.
 //
 // The guard cannot detect every loss of data, such as the eviction of a key when memory is low. See
-// docs/operating.md for these cases and the precautions.
+// "Second holders" in docs/limits.md for these cases and the precautions.
 //
 // The first use of the guard on a server also blocks new locks on that server for the duration d. To avoid this
 // interruption, call [Locker.Check] with this option, and wait for the duration d before the service begins to use the
@@ -219,7 +219,7 @@ func WithPrefix(prefix string) Option {
 // package redsync wait for up to the expiry, from 3 to 30 s.
 //
 // Extend and Unlock return within about two node timeouts after they stop waiting for their quorum. For slow servers
-// and dead connections, see "Timeouts" in docs/reference.md, and NewPool of your driver. The release of a generated value
+// and dead connections, see "Timeouts" in docs/reference.md, and docs/limits.md. The release of a generated value
 // can outlast the limit: see [WithValue].
 func WithNodeTimeout(d time.Duration) Option { return func(m *Mutex) { m.terms.NodeTimeout = d } }
 

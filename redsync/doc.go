@@ -18,5 +18,5 @@
 //   - a failed call leaves no keys on the servers that it can reach;
 //   - an invalid configuration causes an error.
 //
-// docs/from-redsync.md describes the rollout and the other differences.
+// docs/from-redsync.md describes the migration, and docs/limits.md lists the rare situations in which redsync does better.
 package redsync

@@ -110,7 +110,7 @@ func TestLongWork(t *testing.T) {
 	})
 }
 
-// beforeExit lets the slowest server receive the keys of the locks that the program still holds.
+// beforeExit lets slow servers receive their pending releases, and the keys of the locks that the program still holds.
 func beforeExit(rs *redsync.Redsync) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()

@@ -129,7 +129,7 @@ func (m *Mutex) ExtendContext(ctx context.Context) (bool, error) {
 func (m *Mutex) Valid() (bool, error) { return m.ValidContext(context.Background()) }
 
 // ValidContext returns true if a quorum of the nodes has the lock's key with the value of this Mutex. It returns the
-// same errors as ExtendContext. The first call on a server loads a script, which takes one round trip more than in redsync.
+// same errors as ExtendContext.
 //
 // Deprecated: Use Until.
 func (m *Mutex) ValidContext(ctx context.Context) (bool, error) {

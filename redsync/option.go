@@ -63,12 +63,10 @@ var errNoTries = fmt.Errorf("%w: %w: the number of tries must be at least 1", Er
 // WithRetryDelay sets how long Lock waits between two tries. The default is a random time from 50 to 250 ms. If the nodes
 // notify a waiting call of a release, the call acquires the lock without this delay. TryLock ignores this option.
 //
-// A release by DEL or by the original redsync notifies no call. After two such releases in a row, the waiting calls of a
-// process also poll between their tries for a minute, and can acquire the lock more often than other processes. These polls
+// A release by DEL or by the original redsync notifies no call, so waiting calls can then poll between their tries. These polls
 // do not count for [WithTries]. To always keep the delay, as redsync does, also pass [redlatch.WithPolling] to [WithRedlatch].
 //
-// Prefer a random delay if calls must poll. After a stall, calls with a fixed delay poll in step, and only one succeeds per
-// delay. Redsync avoids that if go-redis has ContextTimeoutEnabled.
+// Prefer a random delay if calls must poll: see "The drop-in" in docs/limits.md.
 func WithRetryDelay(delay time.Duration) Option {
 	return WithRetryDelayFunc(func(int) time.Duration { return delay })
 }
@@ -83,12 +81,7 @@ func WithRetryDelayFunc(delayFunc DelayFunc) Option {
 // after [Mutex.Until], the result is a new lock with a new [Mutex.Value]. Extend still fails
 // if the Mutex has never acquired the lock, or has released it.
 //
-// Redsync does better in three cases:
-//
-//   - Extend gives up on a stalled server at [Mutex.Until], or after 3 s, although a later answer could set the key again.
-//   - If the key is missing, Extend needs up to three commands instead of one. Beside Unlock, either call can then fail.
-//   - If waiting clients have split the vote of distant servers, and one server dies, the lock is lost more often. A waiting
-//     client can briefly have the key that the holder lacks.
+// On stalled or distant servers, redsync can do better: see "The drop-in" in docs/limits.md.
 func WithSetNXOnExtend() Option {
 	return OptionFunc(func(m *Mutex) { m.settings().SetNXOnExtend = true })
 }
@@ -114,22 +107,14 @@ func WithTimeoutFactor(factor float64) Option {
 // calls the function once. If the function returns an error, Lock returns this error unchanged. A value must not be
 // empty, and should be unique. If the function is nil, the value consists of 24 random characters.
 //
-// To name the holder, prefer WithRedlatch(redlatch.WithOwner(name)), which has none of these limits. A late release would
-// delete the next lock with the same value, so none is retried in the background. The Redis client has 30 s for each command:
+// To name the holder, prefer WithRedlatch(redlatch.WithOwner(name)), because a generated value has these drawbacks:
 //
-//   - In a stall, UnlockContext waits for the client, even after its context has ended. Redsync does not wait with
-//     rueidis, or if the context has already ended. If the release fails, the key stays until it expires.
-//   - LockContext returns when its context ends. If the program exits before the release has followed, the key can stay.
-//   - A dead connection blocks that name and value until the client gives up, so a call with a short deadline can fail.
-//   - A release that is under way can meet an equal value of another client after the key has expired, and delete that
-//     lock. Unique values have no such risk.
 //   - Waiting calls poll and keep no order, because such a holder looks like redsync.
+//   - In a stall, UnlockContext waits up to 30 s for the Redis client, even after its context has ended.
+//   - Unlike in redsync, a key with the same value counts as the lock of another holder.
 //   - NewBatchingPool does not batch the acquires and releases.
 //
-// Unlike in redsync, a key with the same value counts as the lock of another holder:
-//
-//   - Lock waits for such a key to expire, and does not delete it unless a reply is lost.
-//   - Extend fails if it begins a whole expiry after the last success.
+// "Generated values" in docs/limits.md lists the effects of stalls, dead connections and equal values.
 func WithGenValueFunc(genValueFunc func() (string, error)) Option {
 	return OptionFunc(func(m *Mutex) {
 		s := m.settings()
@@ -152,15 +137,11 @@ func WithGenValueFunc(genValueFunc func() (string, error)) Option {
 // [Mutex.Value] of the other Mutex. The new Mutex can extend and release the lock. If the new Mutex acquires the lock
 // again later, its value changes.
 //
-// Unlike in redsync, Lock does not wait for a slow minority of the servers. If the new Mutex unlocks just after Lock, its
-// release can overtake the acquire on such a server, whose key then stays until it expires.
+// On several servers, an early Unlock can leave a key: see "Hand-overs" in docs/limits.md.
 func WithValue(v string) Option { return WithRedlatch(redlatch.WithValue(v)) }
 
 // WithFailFast makes Unlock return as soon as a quorum has confirmed the release, as other successful calls always do. The
-// release continues in the background. A failed Lock still waits briefly for slower nodes, to leave no key.
-//
-// During a rollout, redsync with this option can leave more keys on a distant server. Its cancelled UnlockContext works only
-// after some process has loaded redsync's script, which this package never does.
+// release continues in the background. For slow nodes, see "The drop-in" in docs/limits.md.
 func WithFailFast(b bool) Option {
 	return OptionFunc(func(m *Mutex) { m.settings().FailFast = b })
 }

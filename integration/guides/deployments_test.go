@@ -23,7 +23,7 @@ import (
 	dropingoredis8 "github.com/redlatch/redlatch/redsync/redis/goredis/v8"
 )
 
-// The table "Deployments that were run" in docs/operating.md is true for each client library, and for the user on that
+// The table "Tested deployments" in docs/operating.md is true for each client library, and for the user on that
 // page. The test does not run twemproxy.
 func TestDeployments(t *testing.T) {
 	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
@@ -64,11 +64,11 @@ type deploymentRow struct{ lock, notifications, tokens, guard, delay check.Abili
 func rowInGuide(t *testing.T, title string) (deploymentRow, check.AbilityState) {
 	text, err := os.ReadFile("../../docs/operating.md")
 	suite.Must(t, err)
-	_, section, _ := strings.Cut(string(text), "\n### Deployments that were run\n")
+	_, section, _ := strings.Cut(string(text), "\n### Tested deployments\n")
 	section, _, _ = strings.Cut(section, "\n#")
 	_, row, found := strings.Cut(section, "\n| "+title)
 	if !found {
-		t.Fatalf("docs/operating.md has no row %s among the deployments that were run", title)
+		t.Fatalf("docs/operating.md has no row %s among the tested deployments", title)
 	}
 	cells := strings.Split(row, "|")
 	answer := func(i int) check.AbilityState {

@@ -49,3 +49,21 @@ func TestExamplesCloseWithATimeout(t *testing.T) {
 		}
 	}
 }
+
+// The documentation shows only the body of an example, so the body must contain the call that the example is named after.
+func TestExamplesShowTheirCalls(t *testing.T) {
+	example := regexp.MustCompile(`(?ms)^func Example(?:[A-Z]\w*_)?([A-Z][A-Za-z]*)(?:_[a-z]\w*)?\(\) \{$(.*?)^\}$`)
+	checked := 0
+	for _, file := range examples(t) {
+		for _, found := range example.FindAllStringSubmatch(file.text, -1) {
+			name, body := found[1], found[2]
+			if !strings.Contains(body, "."+name+"(") {
+				t.Errorf("%s: the example of %s does not call it", file.path, name)
+			}
+			checked++
+		}
+	}
+	if checked < 20 {
+		t.Errorf("found only %d examples", checked)
+	}
+}

@@ -335,7 +335,7 @@ func (r reason) sometimes() reason {
 	return r
 }
 
-// These are the reasons for all intended differences from redsync. docs/from-redsync.md describes the differences for
+// These are the reasons for all intended differences from redsync. docs/limits.md describes the differences for
 // users.
 var (
 	noLockByExtend        = reason{text: "Extend does not acquire a lock that the mutex has never acquired or has released"}

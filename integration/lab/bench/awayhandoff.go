@@ -9,13 +9,13 @@ import (
 	"github.com/redlatch/redlatch/integration/lab/internal/report"
 )
 
-// awayHandoffTime is the figure of awayHandoffDuel before its division by the round trip.
-const awayHandoffTime = "away handoff"
+// awayHandoffTrips is the figure of awayHandoffDuel, divided by the round trip.
+const awayHandoffTrips = "away handoff in round trips"
 
 var (
 	awayHandoffDuel = duel{
-		what: "handoff in round trips, 2 processes, 2 ms holds, 1 ms away", figure: "away handoff in round trips",
-		ours: ours, peers: handoffRivals, unit: inRoundTrips,
+		what: "handoff, 2 processes, 2 ms holds, 1 ms away", figure: "away handoff",
+		ours: ours, peers: handoffRivals, unit: inNanoseconds,
 	}
 	awayWaitDuel = duel{
 		what: "longest wait, 1 ms away", figure: "away wait",
@@ -45,8 +45,8 @@ func awayHandoff(ctx context.Context, b *bench) error {
 		waits.add(name, float64(c.longest))
 	}
 	b.results.Add("round trip", float64(roundTrip))
-	b.record(awayHandoffTime, times)
-	b.record(awayHandoffDuel.figure, roundTrips)
+	b.record(awayHandoffDuel.figure, times)
+	b.record(awayHandoffTrips, roundTrips)
 	b.record(awayWaitDuel.figure, waits)
 	return nil
 }

@@ -23,7 +23,7 @@ type meaning struct {
 func meanings(r report.Results) map[string]meaning {
 	all := map[string]meaning{
 		"round trip":       {"PING, 1 ms away", inNanoseconds},
-		awayHandoffTime:    {"handoff, 1 ms away", inNanoseconds},
+		awayHandoffTrips:   {"handoff in round trips, 1 ms away", inRoundTrips},
 		hotLockGap:         {"hot lock: median gap between holds", inRoundTrips},
 		hotLockWork:        {"hot lock: median hold", inNanoseconds},
 		"hung / healthy":   {"time of a call with a hung server / without", asRatio},

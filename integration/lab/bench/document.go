@@ -51,8 +51,8 @@ func summaryTable(r report.Results) string {
 	return report.Table(rows)
 }
 
-const summaryNote = `A handoff lasts from the end of one holder's work to the start of a waiter's. Polling libraries
-need less time with more waiters. rueidislock runs on rueidis, which pipelines, and the others on go-redis.`
+const summaryNote = `A handoff lasts from the end of one holder's work to the start of a waiter's. redsync and redislock sleep
+between their tries, so they need less time with more waiters. rueidislock runs on rueidis, which pipelines, and the others on go-redis.`
 
 // freeSpeeds returns the throughput of some uses of redlatch, relative to redsync on the same client. It covers all
 // clients, and all loads in which each goroutine has its own lock.
@@ -77,8 +77,8 @@ func ratiosTable(r report.Results) string {
 	}
 	add(hotLockDuel.what, ratios(r, redsync, hotLockDuel))
 	add("p99 wait below capacity", ratios(r, redsync, p99Duel))
-	add(nearOverload, inTimeRatios(r, overloadStreams...))
-	add(distantOverload, inTimeRatios(r, distantStreams...))
+	add("requests finished in time at 1.5 to 2 × capacity, local server", inTimeRatios(r, overloadStreams...))
+	add("the same at 2 to 10 × capacity, 20 ms holds, 40 ms away", inTimeRatios(r, distantStreams...))
 	add(distantPermitsDuel.what, ratios(r, redsync, distantPermitsDuel))
 	add("time of a free call", ratios(r, redsyncOnRedigo, singleDuel))
 	add("free locks per second, go-redis", speeds(r, ours, redsync, oneGoroutine, names64, names640, onCluster))
@@ -86,12 +86,6 @@ func ratiosTable(r report.Results) string {
 	add("the same with [`NewBatchingPool`](../reference.md#client-hooks-and-batching)", freeSpeeds(r, peer.Batching))
 	return report.Table(rows)
 }
-
-// These rows occur on the page and in the README.
-const (
-	nearOverload    = "requests finished in time at 1.5 to 2 × capacity, local server"
-	distantOverload = "the same at 2 to 10 × capacity, 20 ms holds, 40 ms away"
-)
 
 const ratiosNote = "Capacity means one request per hold plus two round trips."
 

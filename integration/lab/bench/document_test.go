@@ -53,7 +53,7 @@ func TestPageFollowsTheFigures(t *testing.T) {
 		}
 	}
 	r[ratioKey(oneName.title, ours, redsync)] = []float64{9} // this lock is not free
-	want := report.Headline{What: "uncontended throughput, by client, load and protection", Redlatch: "0.50 to 1.05 ×", Redsync: "1 ×"}
+	want := report.Headline{What: "locks per second without contention, by client and options", Redlatch: "0.50 to 1.05 ×", Redsync: "1 ×"}
 	if got := readmeRows(r); !slices.Contains(got, want) {
 		t.Errorf("got %v, want %v among them", got, want)
 	}
@@ -106,20 +106,20 @@ func TestPageShowsDistanceAndBurst(t *testing.T) {
 
 func TestContentionRowsShowTheirLibraries(t *testing.T) {
 	b := &bench{results: make(report.Results)}
-	b.record(awayHandoffDuel.figure, samples{ours: {1.11}, dropIn: {1.22}, redsync: {110}, redislock: {77}, rueidislock: {2.16}})
+	b.record(awayHandoffDuel.figure, samples{ours: {1.11e6}, dropIn: {1.22e6}, redsync: {110e6}, redislock: {77e6}, rueidislock: {2.16e6}})
 	b.record(hotLockDuel.figure, samples{ours: {450}, dropIn: {420}, redsync: {300}, rueidislock: {430}})
 	b.record(longestWaitDuel(64).figure, samples{ours: {1e8}, dropIn: {2e8}, redsync: {3e8}, redislock: {4e8}, rueidislock: {5e8}})
 	p := page(record{Results: b.results})
-	for _, want := range []string{"| 1.11 | 110 | 77 | 2.16 |", "1 ms away | 1.50 |", "420/s (redlatch's drop-in) against 430/s (rueidislock)"} {
+	for _, want := range []string{"| 1.11 ms | 110 ms | 77 ms | 2.16 ms |", "1 ms away | 1.50 |", "420/s (redlatch's drop-in) against 430/s (rueidislock)"} {
 		if !strings.Contains(p.Findings(), want) {
 			t.Errorf("the page lacks %q:\n%s", want, p.Findings())
 		}
 	}
 	var got []string
-	for _, h := range slices.Concat(p.Readme[1:3], p.Guide) {
+	for _, h := range slices.Concat(p.Readme[:1], p.Guide) {
 		got = append(got, h.Redlatch+" | "+h.Redsync)
 	}
-	want := []string{"1.11 | 110 (redislock: 77, rueidislock: 2.16)", "1.50 × | 1 ×", "1.22 | 110", "200 ms | 300 ms", "1.40 × | 1 ×"}
+	want := []string{"1.11 ms | 110 ms", "1.22 ms | 110 ms", "200 ms | 300 ms", "1.40 × | 1 ×"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -1,28 +1,20 @@
 package main
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/redlatch/redlatch/integration/lab/internal/report"
 	"github.com/redlatch/redlatch/integration/lab/internal/rig/peer"
 )
 
+// handoffHeadline is the label of awayHandoffDuel in the README and in the migration guide.
+const handoffHeadline = "time from a release until a waiting process holds the lock"
+
 // readmeRows returns this benchmark's rows of the README.
 func readmeRows(r report.Results) []report.Headline {
-	few, many := slices.Min(processCounts), slices.Max(processCounts)
-	waits := func(name peer.Peer) string {
-		return longestWaitDuel(few).median(r, name) + " / " + longestWaitDuel(many).median(r, name)
-	}
-	handoff := absoluteRow(r, awayHandoffDuel.what, awayHandoffDuel, ours)
-	handoff.Redsync += fmt.Sprintf(" (redislock: %s, rueidislock: %s)", awayHandoffDuel.median(r, redislock), awayHandoffDuel.median(r, rueidislock))
 	return []report.Headline{
-		{What: fmt.Sprintf("longest wait with 2 ms holds, %d / %d processes, local server", few, many), Redlatch: waits(ours), Redsync: waits(redsync)},
-		handoff,
-		relativeRow(hotLockDuel.what, ratios(r, redsync, hotLockDuel)),
-		relativeRow(nearOverload, inTimeRatios(r, overloadStreams...)),
-		relativeRow(distantOverload, inTimeRatios(r, distantStreams...)),
-		relativeRow("uncontended throughput, by client, load and protection", freeSpeeds(r, peer.Default, peer.Guarded)),
+		absoluteRow(r, handoffHeadline, awayHandoffDuel, ours),
+		relativeRow("locks per second without contention, by client and options", freeSpeeds(r, peer.Default, peer.Guarded)),
 		absoluteRow(r, "added binary size", binaryDuel, ours),
 	}
 }
@@ -31,9 +23,9 @@ func readmeRows(r report.Results) []report.Headline {
 func guideRows(r report.Results) []report.Headline {
 	wait := longestWaitDuel(slices.Max(processCounts))
 	return []report.Headline{
-		absoluteRow(r, "handoff in round trips, 2 processes, 1 ms away", awayHandoffDuel, dropIn),
+		absoluteRow(r, handoffHeadline, awayHandoffDuel, dropIn),
 		absoluteRow(r, wait.what, wait, dropIn),
-		relativeRow("turns of a hot lock, 8 processes, 1 ms away", medians(r, ratioKey(hotLockDuel.figure, dropIn, redsync))),
+		relativeRow("locks per second, 8 competing processes", medians(r, ratioKey(hotLockDuel.figure, dropIn, redsync))),
 	}
 }
 

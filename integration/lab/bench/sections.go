@@ -18,7 +18,7 @@ var sections = []section{
 	{"hung", "three servers, one of which hangs", 5, hung},
 	{"busy", "a server that is busy with other clients", 5, busy},
 	{"handoff", "2, 16 and 64 processes that contend for one lock", 5, handoff},
-	{"awayhandoff", "the handoff in round trips, between two processes 1 ms away", 5, awayHandoff},
+	{"awayhandoff", "the handoff between two processes 1 ms away", 5, awayHandoff},
 	{"hotlock", "8 processes that acquire one lock 1 ms away in a loop", 5, hotLock},
 	{"hotname", "64 goroutines of one process that contend for a lock 1 ms away", 5, hotName},
 	{"three", "free and hot locks on one server and on three, also with one ten times as far away", 5, three},

@@ -14,7 +14,7 @@ func page(rows []row, about string) report.Page {
 		Title: "Comparison with redsync",
 		Introduction: "redsync, redlatch's [drop-in](../from-redsync.md) and `Do` run side by side on real servers. A situation combines a\n" +
 			"deployment, a client, a load and an event, such as a crash. The [benchmarks](results.md) compare the speed.",
-		Summary:     report.Paragraphs(verdicts(rows), totals(rows), totalsNote),
+		Summary:     report.Paragraphs(verdicts(rows), totals(rows), totalsNote, failuresByDeployment(rows)),
 		LossesTitle: "Where redlatch is worse",
 		LossesNote:  "Each row counts situations. The runs do not show the causes.",
 		Losses:      losses(rows),
@@ -106,29 +106,50 @@ const totalsNote = `Faults are stalls, dropped connections, failovers and crashe
 without any fault. GETs stand for the program's other commands. A second holder acquires a held lock.
 The [restart guard](../operating.md#choosing-a-protection) is off, and crashed servers lose their data.`
 
+// failuresByDeployment splits the calls that fail under faults, because most of them belong to a few deployments.
+func failuresByDeployment(rows []row) string {
+	table := [][]string{{"failed calls under faults", "calls", "redsync", "drop-in", "`Do`"}}
+	for _, d := range deployments {
+		faults := faultsOn(rows, d)
+		line := []string{string(d), report.Number(total(faults, original, callsOf))}
+		for c := range contenders {
+			line = append(line, report.Number(total(faults, c, failuresOf)))
+		}
+		table = append(table, line)
+	}
+	return report.Table(table)
+}
+
+// faultsOn returns the rows with a fault on one of the given deployments.
+func faultsOn(rows []row, wanted ...deployment) []row {
+	return filter(rows, func(s situation) bool { return faulty(s) && slices.Contains(wanted, s.Deployment) })
+}
+
 // readmeRows returns this benchmark's rows of the README.
 func readmeRows(rows []row) []report.Headline {
 	ratios := connectionRatios(rows)
-	connections := report.Ratio(report.Quantile(ratios, 0.5)) + " × / " + report.Ratio(report.Quantile(ratios, 1)) + " ×"
-	return []report.Headline{
-		failuresRow(rows, do),
-		{What: "peak connections, median / worst scenario", Redlatch: connections, Redsync: "1 ×"},
+	connections := report.Headline{
+		What:     "peak number of connections, typical / worst case",
+		Redlatch: report.Ratio(report.Quantile(ratios, 0.5)) + " × / " + report.Ratio(report.Quantile(ratios, 1)) + " ×",
+		Redsync:  "1 ×",
 	}
+	return append(failuresRows(rows, do), connections)
 }
 
 // guideRows returns this benchmark's rows of the migration guide.
-func guideRows(rows []row) []report.Headline { return []report.Headline{failuresRow(rows, dropIn)} }
+func guideRows(rows []row) []report.Headline { return failuresRows(rows, dropIn) }
 
-// failuresRow shows the share of calls that fail under faults, for one use of redlatch and for redsync.
-func failuresRow(rows []row, own contender) report.Headline {
-	faults := filter(rows, faulty)
-	failed := func(c contender) string {
-		return report.Number(100*total(faults, c, failuresOf)/total(faults, c, callsOf)) + " %"
+// failuresRows shows the shares of calls that fail under faults, for one use of redlatch and for redsync.
+func failuresRows(rows []row, own contender) []report.Headline {
+	headline := func(where string, faults []row) report.Headline {
+		failed := func(c contender) string {
+			return report.Number(100*total(faults, c, failuresOf)/total(faults, c, callsOf)) + " %"
+		}
+		return report.Headline{What: "calls that fail during faults, " + where, Redlatch: failed(own), Redsync: failed(original)}
 	}
-	return report.Headline{
-		What:     "failed calls across stalls, disconnects, failovers and crashes, below capacity",
-		Redlatch: failed(own),
-		Redsync:  failed(original),
+	return []report.Headline{
+		headline("one server", faultsOn(rows, oneServer, noChannels, distantTLS)),
+		headline("Sentinel or Cluster", faultsOn(rows, sentinel, cluster)),
 	}
 }
 

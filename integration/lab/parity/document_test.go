@@ -56,17 +56,17 @@ func TestHeadlineShowsTheWorstConnections(t *testing.T) {
 	for _, factor := range []int{1, 9, 2} {
 		rows = append(rows, rowWith(sixRow, func(f *figures) { f.connections *= factor }))
 	}
-	if got, want := readmeRows(rows)[1].Redlatch, "2.00 × / 9.00 ×"; got != want {
+	if got, want := readmeRows(rows)[2].Redlatch, "2.00 × / 9.00 ×"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
 func TestFailedCallsUnderFaults(t *testing.T) {
 	rows := []row{
-		{situation: situation{Load: steady50, Event: crash}, runs: []run{runWithFailures(2), runWithFailures(90)}},
-		{situation: situation{Load: steady50, Event: noEvent}, runs: []run{runWithFailures(10)}},
-		{situation: situation{Load: saturated, Event: crash}, runs: []run{runWithFailures(20)}},
-		{situation: situation{Load: deadlines200, Event: crash}, runs: []run{runWithFailures(40)}},
+		{situation: situation{Deployment: oneServer, Load: steady50, Event: crash}, runs: []run{runWithFailures(2), runWithFailures(90)}},
+		{situation: situation{Deployment: oneServer, Load: steady50, Event: noEvent}, runs: []run{runWithFailures(10)}},
+		{situation: situation{Deployment: oneServer, Load: saturated, Event: crash}, runs: []run{runWithFailures(20)}},
+		{situation: situation{Deployment: oneServer, Load: deadlines200, Event: crash}, runs: []run{runWithFailures(40)}},
 	}
 	wantFindings(t, rows, "under faults | 5 | 5 | 2 |", "without faults | 5 | 5 | 10 |", "saturated locks | 5 | 5 | 20 |")
 	if got := readmeRows(rows)[0]; got.Redlatch != "1 %" || got.Redsync != "2.50 %" {
@@ -75,6 +75,17 @@ func TestFailedCallsUnderFaults(t *testing.T) {
 	rows[0].runs[0].figures[dropIn].failed = 4
 	if got := guideRows(rows)[0]; got.Redlatch != "2 %" || got.Redsync != "2.50 %" {
 		t.Errorf("got %v for the drop-in, want 2 %% and 2.50 %%", got)
+	}
+}
+
+func TestFailedCallsByDeployment(t *testing.T) {
+	var rows []row
+	for d, failures := range map[deployment]int{oneServer: 0, noChannels: 2, distantTLS: 4, sentinel: 20, cluster: 40, threeServers: 100} {
+		rows = append(rows, row{situation: situation{Deployment: d, Load: steady50, Event: crash}, runs: []run{runWithFailures(failures)}})
+	}
+	wantFindings(t, rows, "| sentinel | 200 | 5 | 5 | 20 |", "| three-servers | 200 | 5 | 5 | 100 |")
+	if got := readmeRows(rows); got[0].Redlatch != "1 %" || got[1].Redlatch != "15 %" {
+		t.Errorf("got %v, want 1 %% on one server, and 15 %% with Sentinel or a Cluster", got[:2])
 	}
 }
 

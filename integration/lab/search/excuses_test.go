@@ -5,28 +5,24 @@ import (
 	"slices"
 )
 
-// These are parts of the rows under "Differences" in docs/from-redsync.md.
+// These are parts of the entries in docs/limits.md.
 const (
-	distant     = "With several servers or long turns, a handoff takes up to two round trips"
-	longWork    = "the work takes half of a request's time limit or more"
+	distant     = "**An overloaded lock has several servers or long turns.** A handoff then takes up to two round trips"
+	longWork    = "The work takes half of a request's time limit or more"
 	handshake   = "its context ends before a new connection is ready"
 	cancelled   = "A cancelled `Lock` waits briefly to release its key"
-	longStall   = "Redsync waits as long as its client does"
-	probes      = "probes look for a working connection"
+	longStall   = "redsync waits as long as its client does"
+	probes      = "The probes open more connections than redsync does, and their handshakes add commands"
 	lateAnswer  = "`Lock` tries again rather than accept less than a third of the validity"
 	slowGrant   = "redsync rejects slow grants sooner"
 	requeuing   = "A short wait costs the server twice the commands"
-	unevenTries = "`WithTries` gives no exact time limit: `Lock` can take several times as long to fail, or fail sooner and thus more often"
-	noChannels  = "Calls poll more often"
-)
-
-// These are parts of the comments to which those rows refer.
-const (
+	unevenTries = "`Lock` can then take several times as long to fail as with redsync, or fail sooner and thus more often"
+	noChannels  = "Calls then poll more often than with redsync"
 	inStep      = "calls with a fixed delay poll in step"
-	reacquiring = "Extend needs up to three commands"
-	ownKey      = "Lock waits for such a key to expire"
+	reacquiring = "`Extend` needs up to three commands"
+	ownKey      = "`Lock` waits for such a key to expire"
 	overtaking  = "release can overtake the acquire"
-	earlyResult = "A failed Lock still waits briefly for slower nodes"
+	earlyResult = "A failed `Lock` still waits briefly for that server"
 	firstValid  = "The first call on a server loads a script"
 )
 
@@ -47,7 +43,7 @@ const (
 		" hold=2.5x|patience=,100ms|expiry=,30s"
 )
 
-// An excuse accepts a loss of the drop-in against redsync that the migration guide states.
+// An excuse accepts a loss of the drop-in against redsync that docs/limits.md states.
 type excuse struct {
 	allowance
 	sample sample // justifies the ceiling; zero for a cost

@@ -3,9 +3,11 @@ package search
 const (
 	pooledClients = "(v9|v9ctx|v8|redigo)"
 
-	longExpiry = "With a long expiry, other commands and `Unlock` then wait as long as with redsync"
+	longExpiry = "an expiry of about 30 s or more.** Each try waits for a connection in proportion to its expiry. " +
+		"Other commands and `Unlock` then wait as long as with redsync"
 	singleCopy = "Calls with short deadlines fail more often after a stall or a dead connection"
-	noBooking  = "With an expiry above 30 s, about a third fewer requests finish"
+	noBooking  = "an expiry above 30 s.** Each handoff between processes then takes two round trips. " +
+		"With a server 40 ms away, such a lock finishes about two thirds as many requests as with redsync"
 )
 
 // acceptedLosses lists the worse cells that do not fail the grid, by judge. An entry needs a trade-off that no known rule
@@ -14,8 +16,8 @@ const (
 // `make grid` prints the measured loss beside each ceiling, and points out a ceiling that is much higher.
 var acceptedLosses = map[string][]acceptedLoss{
 	"redsync": {
-		{"(v9|redigo)/stall5/DoNoWait/quiet", lockErrors, 2.7, "`WithNoWait` fails in a stall of more than 3 s"},
-		{"rueidis/dead/.*/busy", getErrors, 12, "If the connections of rueidis die, about a third more of your own commands fail"},
+		{"(v9|redigo)/stall5/DoNoWait/quiet", lockErrors, 2.7, "**A stall lasts for more than 3 s.** A call with `WithNoWait` then fails"},
+		{"rueidis/dead/.*/busy", getErrors, 12, "**The connections of rueidis die.** About a third more of your own commands fail"},
 		{"(v9ctx|v8)/dead/Lock1s/(generated|recurring)", lockErrors, 1.3, singleCopy},
 		{"v8/stall5/Lock1s/recurring", lockErrors, 4, singleCopy},
 		{"rueidis/dead/Lock1s/recurring", lockErrors, 11, singleCopy},

@@ -1,7 +1,7 @@
 package search
 
-// prices lists the losses against the last release that the changelog states. A loss needs a measurement against both
-// judges, and may affect an ordinary program only if redsync has the same loss.
+// prices lists the losses that docs/limits.md states, by the release against which they were measured. A loss needs a
+// measurement against both judges, and may affect an ordinary program only if redsync has the same loss.
 //
-// Empty the list when you add a release to .ci/releases.
-var prices []allowance
+// Only the last release has prices, so delete them when you add a release to .ci/releases.
+var prices = map[string][]allowance{}

@@ -11,17 +11,20 @@ import (
 // This file tests the search itself.
 
 func TestExcusesNameTheirStatementsAndKnobs(t *testing.T) {
-	var stated strings.Builder
-	for _, file := range []string{"docs/from-redsync.md", "redsync/option.go", "redsync/mutex.go"} {
-		text, err := os.ReadFile(filepath.Join(repository, file))
-		must(t, err)
-		stated.Write(text)
-	}
 	for _, e := range excuses {
-		if !strings.Contains(stated.String(), e.statement) {
-			t.Errorf("neither the guide nor a comment of the drop-in states %q", e.statement)
-		}
+		checkStatement(t, e.statement)
 		checkKnobs(t, e.allowance)
+	}
+}
+
+// checkStatement fails the test unless the page of limits contains the statement, which can span lines there.
+func checkStatement(t *testing.T, statement string) {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(repository, "docs/limits.md"))
+	must(t, err)
+	text := strings.Join(strings.Fields(string(page)), " ")
+	if statement == "" || !strings.Contains(text, statement) {
+		t.Errorf("docs/limits.md does not state %q", statement)
 	}
 }
 

@@ -31,22 +31,12 @@ func TestEachCellHasItsOwnNameAndScenario(t *testing.T) {
 }
 
 func TestAcceptedLossesNameTheirCellsAndStatements(t *testing.T) {
-	var pages strings.Builder
-	files, err := filepath.Glob(filepath.Join(repository, "docs/*.md"))
-	must(t, err)
-	for _, file := range append(files, filepath.Join(repository, "CHANGELOG.md")) {
-		text, err := os.ReadFile(file)
-		must(t, err)
-		pages.WriteString(strings.Join(strings.Fields(string(text)), " "))
-	}
 	for name, accepted := range acceptedLosses {
 		if name != "redsync" && !slices.Contains(lastVersions(2), name) {
 			t.Errorf("%s is not a judge of the grid: delete its losses", name)
 		}
 		for _, a := range accepted {
-			if a.statement == "" || !strings.Contains(pages.String(), a.statement) {
-				t.Errorf("no page states %q", a.statement)
-			}
+			checkStatement(t, a.statement)
 			if a.ceiling <= 0 || math.IsInf(a.ceiling, 1) {
 				t.Errorf("the loss in %s needs a ceiling", a.cells)
 			}

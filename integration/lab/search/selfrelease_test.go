@@ -2,7 +2,6 @@ package search
 
 import (
 	"math"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -11,17 +10,14 @@ import (
 // This file tests the comparison with a release. It needs no git history.
 
 func TestPricesAreNewerThanTheLastRelease(t *testing.T) {
-	changelog, err := os.ReadFile(filepath.Join(repository, "CHANGELOG.md"))
-	must(t, err)
 	last := lastVersions(1)[0]
-	newer, _, found := strings.Cut(string(changelog), "\n## "+last+" ")
-	if !found {
-		t.Fatalf("the changelog lacks the release %s", last)
-	}
-	for _, p := range prices {
-		if p.statement == "" || !strings.Contains(newer, p.statement) {
-			t.Errorf("the changelog lacks %q above %s: add the line, or delete a price that was released", p.statement, last)
+	for version := range prices {
+		if version != last {
+			t.Errorf("%s is not the last release: delete its prices", version)
 		}
+	}
+	for _, p := range prices[last] {
+		checkStatement(t, p.statement)
 		if !isNarrow(p) {
 			t.Errorf("the price %q needs a ceiling with a factor from 1 to 3, and at most 20 points for a share", p.statement)
 		}
@@ -37,9 +33,9 @@ func isNarrow(p allowance) bool {
 }
 
 func TestOnlyReleasesHavePrices(t *testing.T) {
-	defer func(listed []allowance) { prices = listed }(prices)
-	prices = []allowance{{commands, "setnx", margin{factor: 2}, "a price"}}
+	defer func(listed map[string][]allowance) { prices = listed }(prices)
 	last := releases()[len(releases())-1]
+	prices = map[string][]allowance{last.Version: {{commands, "setnx", margin{factor: 2}, "a price"}}}
 	for name, want := range map[string]int{last.Version: 1, "v" + last.Version: 1, last.Commit: 0, "HEAD": 0, "fix-1.2": 0} {
 		if got := len(newStandard(name).allowances); got != want {
 			t.Errorf("%s: got %d prices, want %d", name, got, want)

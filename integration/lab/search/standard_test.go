@@ -36,9 +36,7 @@ type allowance struct {
 
 	ceiling margin
 
-	// For an excuse, statement is a part of a line of docs/from-redsync.md, or of a comment of the drop-in. For a price,
-	// statement is a part of a line of the changelog.
-	statement string
+	statement string // a part of the entry in docs/limits.md that states the loss
 }
 
 func newStandard(name string) *standard {
@@ -56,7 +54,7 @@ func newStandard(name string) *standard {
 		}
 		std.name = r.Version
 		std.revision = r.Commit
-		std.allowances = prices
+		std.allowances = prices[lastVersions(1)[0]]
 		std.kind = olderRelease
 		if i == len(releases())-1 {
 			std.kind = lastRelease

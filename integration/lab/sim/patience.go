@@ -17,7 +17,7 @@ const (
 	maxDropInPatience = 30 * time.Second
 )
 
-// oneValuePatience is what the drop-in's WithGenValueFunc adds to the wait of a Lock: see docs/reference.md.
+// oneValuePatience is what the drop-in's WithGenValueFunc adds to the wait of a Lock: see docs/limits.md.
 const oneValuePatience = 10 * time.Second
 
 // waitsLikeDropIn reports whether the calls of the client have the patience of the drop-in.

@@ -1,0 +1,138 @@
+package recipes
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/alicebob/miniredis/v2"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/pool/memory"
+)
+
+// A task is the work under a lock.
+type task = func(context.Context) error
+
+func TestWorkRunsUnderItsLock(t *testing.T) {
+	ctx := context.Background()
+	for name, run := range map[string]func(*redlatch.Locker, task) error{
+		"lock:cart:7":        func(l *redlatch.Locker, work task) error { return LockAndUnlock(ctx, l, work) },
+		"lock:repository:42": func(l *redlatch.Locker, work task) error { return HoldAndRelease(ctx, l, work) },
+		"nightly-report":     UntilStopped,
+		"lock:account:3":     func(l *redlatch.Locker, work task) error { return LockBoth(ctx, l, "7", "3", work) },
+		"export":             func(l *redlatch.Locker, work task) error { return LimitExports(ctx, l, work) },
+		"lock:catalog":       func(l *redlatch.Locker, work task) error { return ReadTogether(ctx, l, work) },
+	} {
+		server := memory.New()
+		other := redlatch.New(server).NewMutex(name)
+		try := func(context.Context) error { return other.TryLock(ctx) }
+		if err := run(redlatch.New(server), try); !errors.Is(err, redlatch.ErrTaken) {
+			t.Errorf("%s during the work: got %v, want ErrTaken", name, err)
+		}
+		if err := other.Lock(ctx); err != nil {
+			t.Errorf("%s after the work: %v", name, err)
+		}
+	}
+}
+
+func TestSetUp(t *testing.T) {
+	server := miniredis.RunT(t)
+	err := SetUp(server.Addr()).Do(t.Context(), "report", func(context.Context) error {
+		_, err := server.Get("report")
+		return err
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// Replicas that have started at different times run the job once in each period.
+func TestEveryTenMinutes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 35*time.Minute) // virtual time begins at midnight
+		defer cancel()
+		server := memory.New()
+		var runs atomic.Int32
+		var replicas sync.WaitGroup
+		for range 3 {
+			replicas.Go(func() {
+				EveryTenMinutes(ctx, redlatch.New(server), func(context.Context) error { runs.Add(1); return nil })
+			})
+			time.Sleep(3 * time.Minute)
+		}
+		replicas.Wait()
+		if runs.Load() != 3 {
+			t.Errorf("the job has run %d times, want 3", runs.Load())
+		}
+	})
+}
+
+func TestHungWorkIsCancelled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		locker := redlatch.New(memory.New())
+		hang := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
+		if err := ReportWithLimits(t.Context(), locker, hang); !errors.Is(err, redlatch.ErrMaxHold) {
+			t.Errorf("got %v, want ErrMaxHold", err)
+		}
+
+		start := time.Now()
+		err := LockAndUnlock(t.Context(), locker, hang)
+		if took := time.Since(start); !errors.Is(err, context.DeadlineExceeded) || took >= 8*time.Second {
+			t.Errorf("got %v after %v, want the end of the context before the lock expires", err, took)
+		}
+	})
+}
+
+func TestFollowersFindTheLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := memory.New()
+		follower := redlatch.New(server)
+		var found []string
+		err := LeadScheduler(t.Context(), redlatch.New(server), func(ctx context.Context) error {
+			FindLeader(ctx, follower, func(address string) { found = append(found, address) })
+			ctx, stop := context.WithCancel(ctx)
+			defer stop()
+			FollowLeader(ctx, follower, func(address string) { found = append(found, address); stop() })
+			return nil
+		})
+		if want := []string{"10.0.0.7:8080", "10.0.0.7:8080"}; err != nil || !slices.Equal(found, want) {
+			t.Errorf("got %q and %v, want %q", found, err, want)
+		}
+	})
+}
+
+// The worker takes the lock over. If its job fails, the value does not survive for a retry, as docs/limits.md says.
+func TestDetachedValueServesOneAttempt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := memory.New()
+		value, err := AcceptUpload(t.Context(), redlatch.New(server))
+		if err != nil {
+			t.Fatal(err)
+		}
+		worker, attempts, failure := redlatch.New(server), 0, errors.New("the disk is full")
+		convert := func(context.Context) error { attempts++; return failure }
+		if err := ConvertUpload(t.Context(), worker, value, convert); !errors.Is(err, failure) {
+			t.Errorf("the first attempt: got %v, want the error of the job", err)
+		}
+		if err := ConvertUpload(t.Context(), worker, value, convert); !errors.Is(err, redlatch.ErrLost) || attempts != 1 {
+			t.Errorf("the retry: got %v after %d attempts, want ErrLost after one", err, attempts)
+		}
+	})
+}
+
+func TestCheckServers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		if err := CheckServers(t.Context(), redlatch.New(memory.New(), memory.New(), memory.New())); err != nil {
+			t.Error(err)
+		}
+		if err := CheckServers(t.Context(), redlatch.New()); !errors.Is(err, redlatch.ErrConfig) {
+			t.Errorf("without a server: got %v, want ErrConfig", err)
+		}
+	})
+}

@@ -1,0 +1,62 @@
+package recipes
+
+import (
+	"context"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/goredis"
+)
+
+// LockOnOneServer places an order between Lock and Unlock.
+func LockOnOneServer(ctx context.Context, client *redis.Client, placeOrder func(context.Context) error) error {
+	pools := []pool.Pool{goredis.NewPool(client)} // one server
+	mutex := redlatch.New(pools...).NewMutex("lock:cart:7")
+	if err := mutex.Lock(ctx); err != nil {
+		return err
+	}
+	defer mutex.Unlock(ctx)
+	return placeOrder(ctx) // a Mutex is not renewed, so finish within its expiry of 8 s
+}
+
+// LockerOnThreeServers returns a Locker that runs Redlock.
+func LockerOnThreeServers(a, b, c *redis.Client) *redlatch.Locker {
+	pools := []pool.Pool{goredis.NewPool(a), goredis.NewPool(b), goredis.NewPool(c)} // any two servers grant a lock
+	return redlatch.New(pools...)
+}
+
+// LockAndUnlock places an order under a Mutex, and stops the order when the lock expires.
+func LockAndUnlock(ctx context.Context, locker *redlatch.Locker, placeOrder func(context.Context) error) error {
+	mutex := locker.NewMutex("lock:cart:7")
+	if err := mutex.Lock(ctx); err != nil { // waits until the lock is free, or ctx ends
+		return err
+	}
+	defer mutex.Unlock(ctx) // works even if ctx has been cancelled
+
+	work, cancel := context.WithDeadline(ctx, mutex.Until())
+	defer cancel()
+	return placeOrder(work)
+}
+
+// HoldAndRelease synchronizes a repository under a lock that is renewed until Release.
+func HoldAndRelease(ctx context.Context, locker *redlatch.Locker, synchronize func(context.Context) error) error {
+	held, err := locker.Hold(ctx, "lock:repository:42")
+	if err != nil {
+		return err
+	}
+	defer held.Release()
+	return synchronize(held.Context()) // that context is cancelled if the lock is lost
+}
+
+// InsteadOfObtain replaces Obtain without options, and Release, of github.com/bsm/redislock.
+func InsteadOfObtain(ctx context.Context, locker *redlatch.Locker, key string, ttl time.Duration, work func(context.Context) error) error {
+	mutex := locker.NewMutex(key, redlatch.WithExpiry(ttl))
+	if err := mutex.TryLock(ctx); err != nil {
+		return err
+	}
+	defer mutex.Unlock(ctx)
+	return work(ctx)
+}
