@@ -22,7 +22,7 @@ import (
 func SetUp(address string) *redlatch.Locker {
 	client := redis.NewClient(&redis.Options{Addr: address})
 	return redlatch.New(goredis.NewPool(client)).With(
-		redlatch.WithHooks(redlatch.LogTo(slog.Default())), // logs lost locks and failing servers
+		redlatch.WithHooks(redlatch.LogTo(slog.Default())), // logs failed calls, lost locks and failing servers
 	)
 }
 

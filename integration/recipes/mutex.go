@@ -15,7 +15,7 @@ import (
 func LockOnOneServer(ctx context.Context, client *redis.Client, placeOrder func(context.Context) error) error {
 	pools := []pool.Pool{goredis.NewPool(client)} // one server
 	mutex := redlatch.New(pools...).NewMutex("lock:cart:7")
-	if err := mutex.Lock(ctx); err != nil {
+	if err := mutex.Lock(ctx); err != nil { // waits until the lock is free, or ctx ends
 		return err
 	}
 	defer mutex.Unlock(ctx)

@@ -53,7 +53,7 @@ func TestPageFollowsTheFigures(t *testing.T) {
 		}
 	}
 	r[ratioKey(oneName.title, ours, redsync)] = []float64{9} // this lock is not free
-	want := report.Headline{What: "locks per second without contention, by client and options", Redlatch: "0.50 to 1.05 ×", Redsync: "1 ×"}
+	want := report.Headline{What: "locks per second without contention, range over clients and options", Redlatch: "0.50 to 1.05 ×", Redsync: "1 ×"}
 	if got := readmeRows(r); !slices.Contains(got, want) {
 		t.Errorf("got %v, want %v among them", got, want)
 	}

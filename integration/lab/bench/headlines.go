@@ -14,7 +14,7 @@ const handoffHeadline = "time from a release until a waiting process holds the l
 func readmeRows(r report.Results) []report.Headline {
 	return []report.Headline{
 		absoluteRow(r, handoffHeadline, awayHandoffDuel, ours),
-		relativeRow("locks per second without contention, by client and options", freeSpeeds(r, peer.Default, peer.Guarded)),
+		relativeRow("locks per second without contention, range over clients and options", freeSpeeds(r, peer.Default, peer.Guarded)),
 		absoluteRow(r, "added binary size", binaryDuel, ours),
 	}
 }
