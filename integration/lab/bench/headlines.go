@@ -25,7 +25,7 @@ func guideRows(r report.Results) []report.Headline {
 	return []report.Headline{
 		absoluteRow(r, handoffHeadline, awayHandoffDuel, dropIn),
 		absoluteRow(r, wait.what, wait, dropIn),
-		relativeRow("locks per second, 8 competing processes", medians(r, ratioKey(hotLockDuel.figure, dropIn, redsync))),
+		relativeRow("locks per second, 8 competing processes, server 1 ms away", medians(r, ratioKey(hotLockDuel.figure, dropIn, redsync))),
 	}
 }
 
