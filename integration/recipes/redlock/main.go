@@ -31,7 +31,8 @@ func run(ctx context.Context) error {
 		}
 		pools = append(pools, goredis.NewPool(redis.NewClient(options)))
 	}
-	locker := redlatch.New(pools...).With(redlatch.WithExpiry(30*time.Second), redlatch.WithFence()) // both are optional
+	// Redlock needs neither of these two options.
+	locker := redlatch.New(pools...).With(redlatch.WithExpiry(30*time.Second), redlatch.WithFence())
 	defer func() { // lets the slowest server catch up
 		closing, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 		defer cancel()
