@@ -55,8 +55,10 @@ func (k *queued) expectsHandoff(now time.Time) bool {
 	// From v.soon, a split vote or a lost subscription can explain a free lock. In a gap, holders leave the lock free,
 	// and slow answers can be older than that gap.
 	mayBeFree := earliest(mayExpire, v.soon, nextGap(v.asked))
-	isNext := v.place <= 1 // further back, the reservation of a frozen client can expire unseen
-	return isNext && now.Before(mayBeFree)
+	// Further back, the reservation of a frozen client can expire unseen. But with several nodes, the clients ahead may be
+	// gone: the winner of a split vote stays in a wait queue if its release is silent.
+	mayBeNext := v.place <= 1 || len(k.line.nodes.All) > 1
+	return mayBeNext && now.Before(mayBeFree)
 }
 
 // countSilentRelease begins or prolongs the polls if the previous release was silent too.

@@ -139,6 +139,46 @@ func TestSilentReleasesOnASlowServer(t *testing.T) {
 	})
 }
 
+// leaveWinnerInQueue lets another process acquire the lock on all nodes but one, and release it silently. The process
+// stays in the wait queue of that node.
+func leaveWinnerInQueue(w *locktest.World, lost int) {
+	holder := holdElsewhere(w)
+	winner := w.StartLock(w.NewProcess().NewMutex(locktest.Name, sharing))
+	for i, node := range w.Nodes {
+		if i != lost {
+			_, err := node.Ask(w.Context(), pool.Request{Op: pool.Release, Name: locktest.Name, Value: holder.Value()})
+			w.Must(err)
+		}
+	}
+	<-winner.Done
+	w.Must(winner.Err)
+	synctest.Wait()
+	deleteKey(w, winner.Value())
+	deleteKey(w, holder.Value())
+}
+
+// Former holders are ahead of the call in every wait queue, so the call asks only once a second until it polls.
+func TestSilentReleasesBehindTheWinnersOfSplitVotes(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		const hold = 300 * time.Millisecond // until the call knows its place
+		var waits []time.Duration
+		for range 3 {
+			afterGap()
+			for node := range w.Nodes {
+				leaveWinnerInQueue(w, node)
+			}
+			holder := holdElsewhere(w)
+			g := w.StartLock(w.NewMutex(sharing))
+			time.Sleep(hold)
+			deleteKey(w, holder.Value())
+			waits = append(waits, finishTurn(w, g))
+		}
+		if most := 2 * hold; waits[2] > most {
+			w.Errorf("got the waits %v, want at most %v for the last one", waits, most)
+		}
+	})
+}
+
 func TestHandoffSeparatesSilentReleases(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		for range 3 {
