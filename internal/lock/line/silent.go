@@ -9,7 +9,7 @@ import (
 
 // A release is silent if it notifies no client. Some programs release their locks that way: they delete the key, or pass
 // the value to a service that uses redsync. A client that relies on notifications then leaves the lock idle for up to
-// tryEvery in each turn, and a busy lock builds up a backlog.
+// watchEvery in each turn, and a busy lock builds up a backlog.
 //
 // After two silent releases in a row, the calls for that lock therefore poll for silentTTL. A single one proves
 // little: an operator may have deleted the key, or the holder's clock may have shown a gap.
@@ -47,7 +47,7 @@ func (k *queued) foundReservation() bool {
 	return slices.ContainsFunc(k.last.Answers, func(a pool.Answer) bool { return a.Owner == value })
 }
 
-// expectsHandoff reports whether only a silent release explains that a client that listens has found the lock free.
+// expectsHandoff reports whether a silent release is the likely reason that a client that listens has found the lock free.
 func (k *queued) expectsHandoff(now time.Time) bool {
 	v := &k.view
 	// The estimate v.free is late by the time that the answers took. If v.free is unknown, mayExpire is long past.
