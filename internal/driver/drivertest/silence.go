@@ -19,22 +19,25 @@ type Dial = func(t testing.TB, addr string) pool.Pool
 // The clients should have no timeouts of their own, so that calls never succeed unless a Locker helps. A client must keep its
 // idle connections. If it ignores deadlines, it needs room for 100 connections.
 func RunSilence(t *testing.T, kinds map[string]Dial) {
-	var tests sync.WaitGroup // they mostly wait, so all of them run at once
-	defer tests.Wait()
+	// On a busy machine, tests that open hundreds of connections would delay the others until their time is up.
+	runTogether(t, kinds, map[string]networkTest{"slow handshakes": slowHandshakes, "full server": fullServer})
+	runTogether(t, kinds, map[string]networkTest{"overtaken": overtakenIsNotResent, "late reply": overtakenReceivesReply})
+	runTogether(t, kinds, map[string]networkTest{"dead connections": deadConnections, "stall": stall})
+}
+
+type networkTest func(*testing.T, *network)
+
+// runTogether runs each test with each kind of client. The tests mostly wait, so all of them run at once.
+func runTogether(t *testing.T, kinds map[string]Dial, tests map[string]networkTest) {
+	var running sync.WaitGroup
 	for kind, dial := range kinds {
-		for name, test := range map[string]func(*testing.T, *network){
-			"slow handshakes":  slowHandshakes,
-			"dead connections": deadConnections,
-			"stall":            stall,
-			"full server":      fullServer,
-			"overtaken":        overtakenIsNotResent,
-			"late reply":       overtakenReceivesReply,
-		} {
-			tests.Go(func() {
+		for name, test := range tests {
+			running.Go(func() {
 				t.Run(kind+"/"+name, func(t *testing.T) { test(t, newNetwork(t, dial)) })
 			})
 		}
 	}
+	running.Wait()
 }
 
 const handshake = 300 * time.Millisecond
