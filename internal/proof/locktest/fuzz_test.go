@@ -77,6 +77,7 @@ func FuzzOptions(f *testing.F) {
 	for _, d := range edges {
 		add(arguments{given: givenExpiry | withLostReplies, expiry: d}, 1)
 		add(arguments{given: givenExpiry | givenFactor | givenDrift, expiry: d, factor: 1e-9, drift: 0.999}, 3)
+		add(arguments{given: givenTimeout | givenFactor, timeout: d, factor: 0.25}, 3)
 		for _, given := range []uint32{givenTimeout | withLostReplies, givenMaxWait, givenMaxWait | givenNoWait, givenMinHold, givenMaxHold, givenGrace, givenGuard, givenGuard | givenMinHold} {
 			add(arguments{given: given, timeout: d, guard: d, length: d}, 3)
 		}
@@ -88,6 +89,7 @@ func FuzzOptions(f *testing.F) {
 			add(arguments{given: given | withLostReplies, text: text}, 3)
 		}
 	}
+	add(arguments{given: givenValue | givenExpiry, text: "v"}, 1)
 	add(arguments{given: givenJoint}, 0)
 	add(arguments{given: givenJoint}, 5)
 	add(arguments{given: givenJoint}, 66, 60, 2)
@@ -104,7 +106,7 @@ func FuzzOptions(f *testing.F) {
 			s.choose()
 			m := s.locker.NewMutex(locktest.Name, s.options...)
 			switch {
-			case s.bad:
+			case s.bad, s.badPools:
 				s.refuses(m)
 			case s.valueless != nil:
 				s.wantErr("TryLock", m.TryLock(t.Context()), s.valueless)
@@ -125,7 +127,8 @@ type settings struct {
 	locker  *redlatch.Locker
 	options []redlatch.Option
 
-	bad       bool  // the configuration is invalid
+	bad       bool // an option is invalid
+	badPools  bool
 	valueless error // the error if no value can be generated
 }
 
@@ -156,13 +159,13 @@ func (s *settings) configure(nodes int, odd []byte) {
 		}
 	}
 	if !s.is(givenJoint) {
-		s.locker, s.bad = redlatch.New(pools...), unusable(pools)
+		s.locker, s.badPools = redlatch.New(pools...), unusable(pools)
 		return
 	}
 	// If there are several pools, some of them are in both the old and the new set.
 	old, new := pools[:(nodes+1)/2], pools[nodes/3:]
 	s.locker = redlatch.NewJoint(old, new)
-	s.bad = unusable(old) || unusable(new) || len(s.used) > 64
+	s.badPools = unusable(old) || unusable(new) || len(s.used) > 64
 }
 
 // unusable reports whether a Locker must reject these pools.
@@ -200,7 +203,7 @@ func (s *settings) choose() {
 		least = max(least, s.length)
 	}
 	give(givenExpiry, redlatch.WithExpiry(s.expiry), s.expiry >= time.Millisecond)
-	give(givenTimeout, redlatch.WithNodeTimeout(s.timeout), s.timeout >= 0 && s.timeout <= s.expiry)
+	give(givenTimeout, redlatch.WithNodeTimeout(s.timeout), s.hasFactor() || s.timeout >= 0 && s.timeout <= s.expiry)
 	give(givenDrift, redlatch.WithDriftFactor(s.drift), s.drift >= 0 && s.drift < 1)
 	give(givenMaxWait, redlatch.WithMaxWait(s.length), s.length >= 0 || s.is(givenNoWait))
 	give(givenNoWait, redlatch.WithNoWait(), true)
@@ -213,7 +216,7 @@ func (s *settings) choose() {
 	give(givenOwner, redlatch.WithOwner(s.text), true)
 	give(givenValue, redlatch.WithValue(s.text), true)
 	give(givenNil, nil, false)
-	if s.factor > 0 && s.factor <= 1 {
+	if s.hasFactor() {
 		give(givenFactor, locktest.WithTimeoutFactor(s.factor), true)
 	}
 	give(givenGenerator, locktest.WithGenValueFunc(func() (string, error) { return s.text, nil }), true)
@@ -241,18 +244,27 @@ func (s *settings) wantErr(call string, err, match error) {
 	}
 }
 
-// refuses fails the test unless every call returns ErrConfig.
+// refuses fails the test unless every call returns ErrConfig. Only Valid and Unlock of a given value ignore invalid settings.
 func (s *settings) refuses(m *redlatch.Mutex) {
 	ctx := s.Context()
-	for call, f := range map[string]func(context.Context) error{"TryLock": m.TryLock, "Lock": m.Lock, "Extend": m.Extend, "Unlock": m.Unlock} {
+	for call, f := range map[string]func(context.Context) error{"TryLock": m.TryLock, "Lock": m.Lock, "Extend": m.Extend} {
 		s.wantErr(call, f(ctx), redlatch.ErrConfig)
 	}
-	s.wantErr("Valid", locktest.Valid(m), redlatch.ErrConfig)
 	called := func(context.Context) error { s.Error("the function was called"); return nil }
 	s.wantErr("Do", s.locker.Do(ctx, locktest.Name, called, s.options...), redlatch.ErrConfig)
 	s.wantErr("Lead", s.locker.Lead(ctx, locktest.Name, called, s.options...), redlatch.ErrConfig)
 	_, err := s.locker.Hold(ctx, locktest.Name, s.options...)
 	s.wantErr("Hold", err, redlatch.ErrConfig)
+
+	usesValue := s.is(givenValue) && s.text != "" && !s.badPools && !s.is(givenNil)
+	if !usesValue {
+		s.wantErr("Valid", locktest.Valid(m), redlatch.ErrConfig)
+		s.wantErr("Unlock", m.Unlock(ctx), redlatch.ErrConfig)
+		return
+	}
+	if valid, unlock := locktest.Valid(m), m.Unlock(ctx); !errors.Is(valid, redlatch.ErrLost) || !errors.Is(unlock, redlatch.ErrLost) {
+		s.Fatalf("with the value of no lock: got %v from Valid and %v from Unlock, want ErrLost", valid, unlock)
+	}
 }
 
 // works verifies that m acquires, extends and releases the lock, and that Do succeeds.
@@ -324,13 +336,16 @@ func (s *settings) wantHeld(m *redlatch.Mutex, start time.Time) {
 	s.wantKeys(m.Value())
 }
 
+// hasFactor reports whether the options contain a timeout factor. It comes after the node timeout, and so replaces it.
+func (s *settings) hasFactor() bool { return s.is(givenFactor) && s.factor > 0 && s.factor <= 1 }
+
 func (s *settings) nodeTimeout() time.Duration {
 	switch {
-	case s.timeout > 0:
-		return s.timeout
-	case s.is(givenFactor) && s.factor > 0 && s.factor <= 1:
+	case s.hasFactor():
 		// The greatest float64 that fits into a Duration is a little less than math.MaxInt64.
 		return time.Duration(min(max(1, float64(s.expiry)*s.factor), math.MaxInt64-1024))
+	case s.timeout > 0:
+		return s.timeout
 	}
 	return min(max(s.expiry/20, 50*time.Millisecond), s.expiry/2, time.Second)
 }
@@ -356,7 +371,7 @@ func (s *settings) wantTimeout() {
 
 // hard reports whether the settings make the node timeout a hard limit.
 func (s *settings) hard() bool {
-	return s.timeout > 0 || s.is(givenFactor) && s.factor > 0 && s.factor <= 1
+	return s.timeout > 0 || s.hasFactor()
 }
 
 // wantKeys checks that every node has the key with the given value. If the value is "", no node may have the key.
