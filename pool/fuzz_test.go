@@ -51,6 +51,7 @@ func FuzzRedis(f *testing.F) {
 		encodeScript(0, check, mine, check, forEver, check, []byte{replyOdd, 3}),
 		encodeScript(0, check, []byte{replyNotSentInTime}, check, []byte{replyNoAnswer | wrapped}, check, []byte{replyNotSentAfterEnd}),
 		encodeScript(9, check),
+		encodeScript(0, wait, []byte{replyFencedWaiting, 1, 0, 0xff, 0, 0, 42}),
 		encodeScript(0, wait, []byte{replyWaiting, 1, 0, 0, 0, 0}, waitAgain, []byte{replyWaiting, 1, 0, 0, 0, 4, 'i', 'n', ' ', 'w'}),
 		encodeScript(0, wait, []byte{replyWaiting, 0, 0, 0xff, 1, 'w', 0}, waitAgain, []byte{replyWaiting, 0, 0x80, 3, 1, 'w', 0}),
 		encodeScript(0, wait, []byte{replyWaiting, 0xff, 0, 0, 0, 0}, wait, []byte{replyWaiting, 0, 0, 0xfe, 0, 0}, wait, []byte{replyList, 5}, wait, mine),
@@ -476,6 +477,9 @@ func matchesQueue(a Answer, sent []exchange) bool {
 	case "wait", "claim":
 	default:
 		return false
+	}
+	if len(reply) == 7 { // the last field is the time of arrival, for bookings
+		reply = reply[:6]
 	}
 	return len(reply) == 6 && reply[2] == int64(a.Place) && reply[3] == a.Owner && reply[4] == a.Next
 }
