@@ -26,11 +26,27 @@ func replyOfWords(text string) []any {
 	return list
 }
 
+// In a reply, headMark stands in place of a permit before the value of the first client in the queue.
+const headMark int64 = -1
+
+// cutHead returns a valid reply without its pairs with headMark, and the value of the last such pair.
+func cutHead(list []any) (rest []any, head string) {
+	rest = append(rest, list[:4]...)
+	for i := 4; i < len(list); i += 2 {
+		if list[i] == headMark {
+			head = list[i+1].(string)
+		} else {
+			rest = append(rest, list[i], list[i+1])
+		}
+	}
+	return rest, head
+}
+
 // permitAnswer accepts exactly the replies that have the documented form, and reports what they contain.
 func FuzzPermitAnswer(f *testing.F) {
 	for _, seed := range []string{
 		"", "1", "1 0 0 1", "0 2 301 0 7 a 1023 b", "0 0 9223372036854775807 1", "0 0 0 1 7", "0 0 0 1 a 7", "0 0 0 1 7 7",
-		"-1 0 0 1", "0 0 -1 1", "0 0 0 1 -7 a", "nil 0 0 1", "0 list 0 1", "0 0 0 1 7 nil",
+		"-1 0 0 1", "0 0 -1 1", "0 0 0 1 -7 a", "nil 0 0 1", "0 list 0 1", "0 0 0 1 7 nil", "0 0 0 1 -1 h 7 a",
 	} {
 		f.Add(seed)
 	}
@@ -46,7 +62,7 @@ func FuzzPermitAnswer(f *testing.F) {
 			if i > 4 && i%2 == 1 {
 				valid = valid && isText
 			} else {
-				valid = valid && isNumber && n >= 0
+				valid = valid && isNumber && (n >= 0 || i >= 4 && n == headMark)
 			}
 		}
 		a, err := permitAnswer(list)
@@ -61,7 +77,8 @@ func FuzzPermitAnswer(f *testing.F) {
 		for _, o := range p.Offers {
 			got = append(got, int64(o.Permit), o.Value)
 		}
-		if !reflect.DeepEqual(got, list) || a.State != Yes || a.NotSubscribed != (list[3] == int64(0)) ||
+		want, head := cutHead(list)
+		if !reflect.DeepEqual(got, want) || p.Head != head || a.State != Yes || a.NotSubscribed != (list[3] == int64(0)) ||
 			p.Next.Milliseconds() != min(list[2].(int64), maxMilliseconds) {
 			t.Errorf("%v: got %+v, %+v", list, a, *p)
 		}
