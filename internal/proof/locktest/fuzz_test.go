@@ -336,7 +336,7 @@ func (s *settings) wantHeld(m *redlatch.Mutex, start time.Time) {
 	s.wantKeys(m.Value())
 }
 
-// hasFactor reports whether the options contain a timeout factor. It comes after the node timeout, and so replaces it.
+// hasFactor reports whether the options contain a timeout factor. The factor replaces the earlier node timeout.
 func (s *settings) hasFactor() bool { return s.is(givenFactor) && s.factor > 0 && s.factor <= 1 }
 
 func (s *settings) nodeTimeout() time.Duration {
