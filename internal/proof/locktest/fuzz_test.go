@@ -14,6 +14,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 	"github.com/redlatch/redlatch/pool/pooltest"
@@ -90,6 +91,7 @@ func FuzzOptions(f *testing.F) {
 		}
 	}
 	add(arguments{given: givenValue | givenExpiry, text: "v"}, 1)
+	add(arguments{given: givenGenerator | givenNoWait | withLostReplies, text: "v"}, 3)
 	add(arguments{given: givenJoint}, 0)
 	add(arguments{given: givenJoint}, 5)
 	add(arguments{given: givenJoint}, 66, 60, 2)
@@ -386,7 +388,7 @@ func (s *settings) wantKeys(value string) {
 }
 
 // losesReplies checks that TryLock fails if all replies are lost, and that its keys are released long before they
-// expire. A generated value is not released on a silent node.
+// expire.
 func (s *settings) losesReplies(m *redlatch.Mutex) {
 	timeout := s.nodeTimeout()
 	if timeout > 365*24*time.Hour {
@@ -404,24 +406,22 @@ func (s *settings) losesReplies(m *redlatch.Mutex) {
 	}
 	for _, faulty := range s.faulty {
 		faulty.LoseReplies(0)
-		faulty.ClearRequests()
+	}
+	if s.is(givenGenerator) {
+		s.wantNextLockKept()
 	}
 	time.Sleep(timeout + time.Second)
-	if s.is(givenGenerator) {
-		s.wantNoLateRelease()
-	}
 	s.wantKeys("")
 }
 
-// wantNoLateRelease checks that no node has received a release, and then deletes the keys in place of their expiry.
-func (s *settings) wantNoLateRelease() {
+// wantNextLockKept locks with the generated value again, while the commands of a failed try still hang. The release of that
+// try follows when the client gives up, and must not delete the keys of the new lock.
+func (s *settings) wantNextLockKept() {
 	s.Helper()
-	for i, faulty := range s.faulty {
-		if slices.ContainsFunc(faulty.Requests(), func(req pool.Request) bool { return req.Op == pool.Release }) {
-			s.Fatalf("node %d has received the release of a generated value after the call", i)
-		}
-	}
-	for _, node := range s.used {
-		node.Clear()
-	}
+	sameValue := locktest.WithGenValueFunc(func() (string, error) { return s.text, nil })
+	next := s.locker.NewMutex(locktest.Name, sameValue, redlatch.WithExpiry(time.Hour), redlatch.WithMaxWait(3*scope.AwaitLimit))
+	s.must("Lock after lost replies", next.Lock(s.Context()))
+	time.Sleep(3 * scope.AwaitLimit)
+	s.wantKeys(next.Value())
+	s.must("Unlock after lost replies", next.Unlock(s.Context()))
 }
