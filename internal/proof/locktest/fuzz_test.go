@@ -388,7 +388,7 @@ func (s *settings) wantKeys(value string) {
 }
 
 // losesReplies checks that TryLock fails if all replies are lost, and that its keys are released long before they
-// expire.
+// expire. With a generated value, it checks instead that the next lock keeps its keys.
 func (s *settings) losesReplies(m *redlatch.Mutex) {
 	timeout := s.nodeTimeout()
 	if timeout > 365*24*time.Hour {
