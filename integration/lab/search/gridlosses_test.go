@@ -1,10 +1,6 @@
 package search
 
 const (
-	pooledClients = "(v9|v9ctx|v8|redigo)"
-
-	longExpiry = "an expiry of about 30 s or more.** Each try waits for a connection in proportion to its expiry. " +
-		"Other commands and `Unlock` then wait as long as with redsync"
 	singleCopy = "Calls with short deadlines fail more often after a stall or a dead connection"
 	noBooking  = "an expiry above 30 s.** Each handoff between processes then takes two round trips. " +
 		"With a server 40 ms away, such a lock finishes about two thirds as many requests as with redsync"
@@ -24,11 +20,5 @@ var acceptedLosses = map[string][]acceptedLoss{
 		{"rueidis/((dead|failover)/Lock1s/generated|failover/Lock1s/recurring)", lockErrors, 6, singleCopy},
 		{"(v9|redigo)/none/.*/minuteoverload", finishedRequests, 33, noBooking},
 		{"(v9|redigo)/none/.*/minuteoverload", lockErrors, 38, noBooking},
-	},
-	"0.7.0": {
-		{"v8/.*/hundreds", clientDials, 24, "go-redis 8 dials up to twice as often"},
-	},
-	"0.6.0": {
-		{pooledClients + "/burst/Lock/minute", getErrors, 6.5, longExpiry},
 	},
 }
