@@ -61,8 +61,12 @@ func setOp(op pool.Op, err error) error {
 // word implements errorOf.
 func (m *Mutex) word(f *lease.Failure) error {
 	nodes := nodeErrors(f.Nodes)
-	if f.Reason == lease.Taken && nodes != nil {
-		nodes = []error{holdersOf(nodes)}
+	switch {
+	case f.Reason != lease.Taken:
+	case f.Outvoted:
+		nodes = []error{&holders{takenFirst(nodes)}}
+	default: // a failed node might have granted the lock, so the text names each node
+		nodes = takenFirst(nodes)
 	}
 	earlier := m.errorOf(f.Earlier)
 	reasons := slices.Concat(f.Context, []error{reasonErrors[f.Reason], earlier, detailOf(f), f.Err}, nodes)
@@ -110,8 +114,8 @@ func nodeErrors(refusals []lease.Refusal) (errs []error) {
 	return errs
 }
 
-// holdersOf returns one error for the results of nodeErrors.
-func holdersOf(nodes []error) *holders {
+// takenFirst sorts the results of nodeErrors, so that errors.As finds a holder before a node that has failed.
+func takenFirst(nodes []error) []error {
 	var taken, failed []error
 	for _, err := range nodes {
 		if errors.Is(err, dropin.ErrOther) {
@@ -120,7 +124,7 @@ func holdersOf(nodes []error) *holders {
 			failed = append(failed, err)
 		}
 	}
-	return &holders{append(taken, failed...)}
+	return append(taken, failed...)
 }
 
 // holderName names the holder of the lock on one node. It returns "" if the node has reported none.

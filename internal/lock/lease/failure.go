@@ -43,8 +43,8 @@ type Refusal struct {
 type Reason uint32
 
 const (
-	Taken        Reason = 1 << iota // another client holds the lock
-	NoQuorum                        // too few nodes have agreed
+	Taken        Reason = 1 << iota // another client holds the lock, or its key is in the way
+	NoQuorum                        // too few nodes work
 	Hopeless                        // like NoQuorum, and no retry will change that
 	Closed                          // the Locker is closed
 	EmptyValue                      // the user's function has generated no value
@@ -84,6 +84,18 @@ func (f *Failure) Worded(word func(*Failure) error) error {
 	return f.worded
 }
 
+// WithoutHolder returns a failure like f, whose reason is Taken, but which does not name the holder.
+func (f *Failure) WithoutHolder() *Failure {
+	bare := &Failure{Reason: Taken, Detail: f.Detail & NeverExpires}
+	if f.Outvoted { // no other node could have changed the result
+		return bare
+	}
+	for _, r := range f.Nodes {
+		bare.Nodes = append(bare.Nodes, Refusal{Node: r.Node, Err: r.Err})
+	}
+	return bare
+}
+
 // of sets the operation of a new failure.
 func (f *Failure) of(op pool.Op) *Failure {
 	f.Op = op
@@ -105,7 +117,7 @@ func failedOn(ctx context.Context, t *round.Tally, nodes quorum.Set, reason Reas
 		return f
 	}
 	f.Context = Ended(ctx)
-	if t.Silent == 0 { // a quorum might still have agreed
+	if t.Silent == 0 || !t.Unreachable() { // a quorum might still have agreed
 		f.Reason &^= NoQuorum | Hopeless
 	}
 	return f
@@ -131,8 +143,14 @@ func refusals(t *round.Tally, nodes quorum.Set) (all []Refusal) {
 	return all
 }
 
-// SilentNodes returns the nodes that had been silent for a node timeout when the context ended the request.
-func (o *Outcome) SilentNodes() []Refusal { return refusals(&o.Tally, o.Silent) }
+// SilentNodes returns the nodes that had been silent for a node timeout when the context ended the request, or nil if a quorum
+// might still have answered.
+func (o *Outcome) SilentNodes() []Refusal {
+	if !o.Unreachable() {
+		return nil
+	}
+	return refusals(&o.Tally, o.Silent)
+}
 
 // SilentNodes returns the nodes that have been silent for a node timeout, or nil if the other nodes are a quorum. ctx must
 // have ended.

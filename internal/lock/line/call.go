@@ -151,8 +151,8 @@ func (c *call) record(o *lease.Outcome) {
 // giveUp returns the failure of a call that stops waiting because ctx has ended or the Locker was closed. The last argument
 // is the failure of the latest try, or nil.
 func (c *call) giveUp(ctx context.Context, last *lease.Failure) *lease.Failure {
-	if last.Has(lease.Taken) { // omit the name of the holder, because another client may hold the lock by now
-		last = &lease.Failure{Reason: lease.Taken, Detail: last.Detail & lease.NeverExpires}
+	if last.Has(lease.Taken) {
+		last = last.WithoutHolder() // another client may hold the lock by now
 	}
 	if ctx.Err() == nil {
 		return &lease.Failure{Reason: lease.Closed, Earlier: last}

@@ -28,6 +28,12 @@ func HardLimit(timeout time.Duration) Limits {
 // RedsyncTimeout returns how long redsync waits for a server by default: 5 % of the expiry.
 func RedsyncTimeout(expiry time.Duration) time.Duration { return expiry / 20 }
 
+// ForCastingVote returns how long a try waits for a node that can decide a split vote. The keys of the try block other clients
+// meanwhile, so it waits only as long as redsync does.
+func (l Limits) ForCastingVote(expiry time.Duration) time.Duration {
+	return min(max(l.Timeout, RedsyncTimeout(expiry)), l.QuorumTimeout)
+}
+
 // WithTimeout returns l with another node timeout.
 func (l Limits) WithTimeout(timeout time.Duration) Limits {
 	if l.Hard {

@@ -38,13 +38,13 @@ func TestSplitVoteDoesNotWaitForAHungMinority(t *testing.T) {
 		w.Take(0)
 		start, firstTry := time.Now(), time.Duration(0)
 		measure := locktest.WithRetryDelayFunc(func(int) time.Duration { firstTry = time.Since(start); return 0 })
-		w.WantErr(w.NewMutex(locktest.WithTries(2), measure).Lock(w.Context()), redlatch.ErrNoQuorum)
+		w.WantErr(w.NewMutex(locktest.WithTries(2), measure).Lock(w.Context()), redlatch.ErrTaken)
 		if firstTry != locktest.NodeTimeout {
 			w.Errorf("the first of two tries took %v, want %v", firstTry, locktest.NodeTimeout)
 		}
 		m := w.NewMutex(locktest.WithTries(1))
 		for range 2 {
-			w.WantDuration(locktest.NodeTimeout, func() { w.WantErr(m.TryLock(w.Context()), redlatch.ErrNoQuorum) })
+			w.WantDuration(0, func() { w.WantErr(m.TryLock(w.Context()), redlatch.ErrTaken) })
 		}
 		w.Sent(last)
 		ctx, cancel := context.WithTimeout(w.Context(), time.Second)
