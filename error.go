@@ -22,14 +22,16 @@ import (
 // error of the context first. If a needed server has been silent for a node timeout when the context ends, the error
 // names that server and also matches ErrNoQuorum, or ErrNotReleased for a release. Hooks then receive [NodeFailed].
 var (
-	// ErrTaken means that the lock was not acquired because another client holds it, or all permits are taken.
+	// ErrTaken means that the lock was not acquired because another client holds it, or all permits are taken. While a
+	// minority of the servers fails, another client's key on one of the other servers can suffice. The error then names
+	// each failed server.
 	//
 	// [Locker.Do] also returns the error of its function, which can be the ErrTaken of another lock. Before you treat
 	// ErrTaken as harmless, check that the function has not begun, as the example of the package does.
 	ErrTaken = errors.New("redlatch: another client holds the lock")
 
-	// ErrNoQuorum means that too few servers have granted or extended the lock. A retry can succeed, unless the error
-	// also matches ErrConfig.
+	// ErrNoQuorum means that too few servers work to grant the lock, or that too few have extended it. A retry can
+	// succeed, unless the error also matches ErrConfig.
 	ErrNoQuorum = errors.New("redlatch: too few servers have agreed")
 
 	// ErrLost means that the lock expired before it was released, or that the servers have lost its key. Another client

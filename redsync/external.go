@@ -37,6 +37,7 @@ type externalNode struct {
 	resends bool  // the client library might send a SET NX twice without reporting it
 	known   bool  // the pool comes from the original redsync, so it talks to a real Redis server
 	pooled  bool  // see [driver.Sender.Pooled]
+	votes   bool  // the node is one of several, so a try must learn which client has split its vote
 
 	multiplexes bool // see [traits.Traits]
 	dropsReply  bool // the client does not wait for the reply of a cancelled command
@@ -201,7 +202,8 @@ func (n *externalNode) askWithoutQueue(conn redis.Conn, req pool.Request, start 
 			return pool.Answer{}, err
 		case set:
 			return pool.Answer{State: pool.Yes}, nil
-		case again || n.resends && (!req.Reused || time.Since(start) >= driver.ReadTimeout(n.own)):
+		case again || n.resends && (!req.Reused || time.Since(start) >= driver.ReadTimeout(n.own)),
+			n.votes && req.Explain && !req.Reused:
 			return notSet(conn, req, start)
 		}
 		// The key exists. If the program reuses lock values, the key might even hold req.Value. Assume that another

@@ -47,6 +47,8 @@ func WithExpiry(expiry time.Duration) Option { return WithRedlatch(redlatch.With
 // WithTries sets how many times Lock tries to acquire the lock before it fails. The default is 32 tries, which take
 // about 5 s with the default delays. If tries is less than 1, Lock always fails. TryLock ignores this option.
 //
+// A single try settles a split vote, as [Mutex.TryLockContext] does.
+//
 // On a hung server, one try waits for the expiry, from 3 to 30 s, and the further tries are brief. Behind another goroutine,
 // Lock can wait that long twice.
 func WithTries(tries int) Option {
@@ -112,6 +114,7 @@ func WithTimeoutFactor(factor float64) Option {
 //   - Waiting calls poll and keep no order, because such a holder looks like redsync.
 //   - In a stall, UnlockContext waits up to 30 s for the Redis client, even after its context has ended.
 //   - Unlike in redsync, a key with the same value counts as the lock of another holder.
+//   - On several nodes, simultaneous calls of TryLock can all fail, as in redsync.
 //   - NewBatchingPool does not batch the acquires and releases.
 //
 // "Generated values" in docs/limits.md lists the effects of stalls, dead connections and equal values.

@@ -33,6 +33,9 @@ func New(pools ...redis.Pool) *Redsync {
 	nodes := make([]pool.Pool, len(pools))
 	for i, p := range pools {
 		nodes[i] = nodeOf(p)
+		if external, ok := nodes[i].(*externalNode); ok {
+			external.votes = len(pools) > 1
+		}
 	}
 	locker := redlatch.New(nodes...)
 	return &Redsync{locker, locker.With(defaults, noOwner), len(nodes)}

@@ -63,8 +63,21 @@ func (s *Terms) CountsTries() bool {
 	return s.Redsync.Tries > 0 || s.HasCustomDelays() || s.ReusesValues()
 }
 
-// ResolvesSplitVotes reports whether a call with a single try may ask again after a split vote.
-func (s *Terms) ResolvesSplitVotes() bool { return s.Redsync.Tries == 0 || s.Deprecated.Tries }
+// ResolvesSplitVotes reports whether a call with a single try may ask again after a split vote. The drop-in does that only on
+// several nodes, and not with a generated value, because each call may generate only one.
+func (k *Lock) ResolvesSplitVotes() bool {
+	return !k.triesLikeRedsync() || (len(k.Nodes.All) > 1 && !k.GeneratesValues())
+}
+
+// SplitVoteLimit returns how long after its start a call with a single try may still ask again, and whether such a limit
+// applies. The drop-in has the time of one split try and its release.
+func (k *Lock) SplitVoteLimit() (limit time.Duration, applies bool) {
+	limits := k.grantLimits()
+	return limits.ForCastingVote(k.Expiry) + limits.Timeout, k.triesLikeRedsync()
+}
+
+// triesLikeRedsync reports whether the number of tries comes from the drop-in.
+func (s *Terms) triesLikeRedsync() bool { return s.Redsync.Tries != 0 && !s.Deprecated.Tries }
 
 // IsDropIn reports whether the settings belong to a mutex of package redsync.
 func (s *Terms) IsDropIn() bool { return s.Redsync.Shares }

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/round"
@@ -22,42 +21,6 @@ const maxSplits = 8
 // maxDoublings limits how often a delay doubles after failures in a row, so that the shift cannot overflow. From minPoll,
 // the delay then reaches about tryEvery.
 const maxDoublings = 8
-
-// tryNow acquires the lock, or fails if another client holds it. If several clients try at the same time, they can split
-// the vote, so that none of them has a quorum. Each client then releases the keys that it has set. The client with the
-// most votes tries again at once, and the other clients try again after random delays.
-//
-// If last is true, the call makes no further try, so slow nodes must decide a split vote. tryNow also returns the
-// outcome of its last request.
-func (c *call) tryNow(ctx context.Context, last bool) (lease.Outcome, *lease.Failure) {
-	l := c.line
-	for splits := 1; ; splits++ {
-		if failure := c.newLease(); failure != nil {
-			return lease.Outcome{Permanent: true}, failure
-		}
-		decides := last && splits == 1 // a later try could find the key of this try on the slow node
-		o := c.acquire(ctx, lease.Try{Explain: true, Decides: decides})
-		if o.Won {
-			return o, nil
-		}
-		failure := c.lease.Abort(ctx, &o)
-		if o.Ended || o.Verdict != quorum.Lost || splits > maxSplits {
-			return o, failure
-		}
-		var delay time.Duration
-		switch standingOf(&o.Tally, l.nodes, c.lease.Value(), o.Votes.Yes) {
-		case leads:
-		case behind:
-			base := max(o.Elapsed, minPoll)
-			delay = base + c.lock.Machine.N(base*time.Duration(splits))
-		default: // another client may hold the lock, or too few nodes answer
-			return o, failure
-		}
-		if !pause(ctx, l.closed, delay) {
-			return o, c.giveUp(ctx, failure)
-		}
-	}
-}
 
 // resolve is called after a failed attempt to acquire the lock. It decides whether the client keeps or releases the
 // keys that the attempt has set, and whether the client soon asks the nodes again. If possible, the client keeps using

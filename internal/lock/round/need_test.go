@@ -44,7 +44,7 @@ func TestSplitVoteDoesNotWaitForAHungMinority(t *testing.T) {
 		}
 		m := w.NewMutex(locktest.WithTries(1))
 		for range 2 {
-			w.WantDuration(0, func() { w.WantErr(m.TryLock(w.Context()), redlatch.ErrTaken) })
+			w.WantWithin(locktest.NodeTimeout/4, func() { w.WantErr(m.TryLock(w.Context()), redlatch.ErrTaken) })
 		}
 		w.Sent(last)
 		ctx, cancel := context.WithTimeout(w.Context(), time.Second)

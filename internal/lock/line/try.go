@@ -1,0 +1,76 @@
+package line
+
+import (
+	"context"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// tryNow acquires the lock, or fails if another client holds it. If several clients try at the same time, they can split
+// the vote, so that none of them has a quorum. Each client then releases the keys that it has set. The client with the
+// most votes tries again at once, and the other clients try again after random delays.
+//
+// If last is true, the call makes no further try, so slow nodes must decide a split vote. tryNow also returns the
+// outcome of its last request.
+func (c *call) tryNow(ctx context.Context, last bool) (lease.Outcome, *lease.Failure) {
+	start := time.Now() // the time limit of the repetitions includes the first request
+	o, failure := c.acquireOrAbort(ctx, last)
+	if failure == nil {
+		return o, nil
+	}
+
+	inTime := ctx
+	if limit, applies := c.lock.SplitVoteLimit(); applies {
+		var cancel context.CancelFunc
+		inTime, cancel = context.WithDeadline(ctx, start.Add(limit))
+		defer cancel()
+	}
+	for splits := 1; splits <= maxSplits; splits++ {
+		delay, isSplit := c.delayAfter(&o, splits)
+		if !isSplit {
+			break
+		}
+		if !pause(inTime, c.line.closed, delay) {
+			if c.stopped(ctx) {
+				failure = c.giveUp(ctx, failure)
+			}
+			break
+		}
+		next, nextFailure := c.acquireOrAbort(inTime, false) // on a slow node, it could find the key of the first request
+		if next.Ended && ctx.Err() == nil {
+			break // the time limit has passed, which is no error of the caller's context
+		}
+		o, failure = next, nextFailure
+	}
+	return o, failure
+}
+
+// acquireOrAbort asks for the lock with a new lease, and releases its keys after a failure. For decides, see [lease.Try].
+func (c *call) acquireOrAbort(ctx context.Context, decides bool) (lease.Outcome, *lease.Failure) {
+	if failure := c.newLease(); failure != nil {
+		return lease.Outcome{Permanent: true}, failure
+	}
+	o := c.acquire(ctx, lease.Try{Explain: true, Decides: decides})
+	if o.Won {
+		return o, nil
+	}
+	failure := c.lease.Abort(ctx, &o)
+	return o, failure
+}
+
+// delayAfter reports whether the vote o is split, and when to ask again. The parameter splits counts the split votes in a row.
+func (c *call) delayAfter(o *lease.Outcome, splits int) (delay time.Duration, isSplit bool) {
+	if o.Ended || o.Verdict != quorum.Lost {
+		return 0, false
+	}
+	switch standingOf(&o.Tally, c.line.nodes, c.lease.Value(), o.Votes.Yes) {
+	case leads:
+		return 0, true
+	case behind:
+		base := max(o.Elapsed, minPoll)
+		return base + c.lock.Machine.N(base*time.Duration(splits)), true
+	}
+	return 0, false // another client may hold the lock, or too few nodes answer
+}

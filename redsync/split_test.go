@@ -1,0 +1,162 @@
+package redsync_test
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/redsync"
+	"github.com/redlatch/redlatch/redsync/redis"
+)
+
+// nodeTimeout is the node timeout for the default expiry.
+const nodeTimeout = expiry / 20
+
+// inZone returns a new process that reaches the node of its zone first. The function fault changes its link to the last node.
+func (w *world) inZone(zone int, fault func(*pooltest.Faulty)) *redsync.Redsync {
+	var pools []redis.Pool
+	for i, node := range w.nodes {
+		link := pooltest.Wrap(node)
+		if i != zone {
+			link.Delay(time.Millisecond, time.Millisecond)
+		}
+		w.faulty = append(w.faulty, link)
+		pools = append(pools, native{link})
+	}
+	fault(w.faulty[len(w.faulty)-1])
+	return redsync.New(pools...)
+}
+
+// wantOneWinner makes all calls at the same time.
+func (w *world) wantOneWinner(calls []func() error) {
+	w.Helper()
+	errs := make([]error, len(calls))
+	var all sync.WaitGroup
+	for i, call := range calls {
+		all.Go(func() { errs[i] = call() })
+	}
+	all.Wait()
+
+	losers := slices.DeleteFunc(errs, func(err error) bool { return err == nil })
+	if len(losers) != len(calls)-1 {
+		w.Errorf("got the errors %q from %d calls, want one winner", losers, len(calls))
+	}
+	for _, err := range losers {
+		if !errors.Is(err, redsync.ErrFailed) {
+			w.Errorf("got %v, want a taken lock", err)
+		}
+	}
+}
+
+// acquires returns how many acquires node i has received from w.rs.
+func (w *world) acquires(i int) int {
+	others := func(req pool.Request) bool { return req.Op != pool.Acquire }
+	return len(slices.DeleteFunc(w.faulty[i].Requests(), others))
+}
+
+// The processes are new, so they do not know which node has failed.
+func TestOneOfSimultaneousTriesWins(t *testing.T) {
+	faults := map[string]func(*pooltest.Faulty){
+		"healthy": func(*pooltest.Faulty) {},
+		"dead":    func(link *pooltest.Faulty) { link.Refuse(syscall.ECONNREFUSED) },
+		"hung":    (*pooltest.Faulty).Hang,
+	}
+	tries := map[string]func(*redsync.Redsync) func() error{
+		"TryLock":   func(rs *redsync.Redsync) func() error { return rs.NewMutex(name).TryLock },
+		"WithTries": func(rs *redsync.Redsync) func() error { return rs.NewMutex(name, redsync.WithTries(1)).Lock },
+		"long expiry": func(rs *redsync.Redsync) func() error {
+			return rs.NewMutex(name, redsync.WithExpiry(time.Hour)).TryLock
+		},
+		"short expiry": func(rs *redsync.Redsync) func() error {
+			return rs.NewMutex(name, redsync.WithExpiry(time.Second)).TryLock
+		},
+		"hard limit": func(rs *redsync.Redsync) func() error {
+			return rs.NewMutex(name, redsync.WithTimeoutFactor(0.02)).TryLock
+		},
+	}
+	for state, fault := range faults {
+		for kind, try := range tries {
+			t.Run(state+"/"+kind, func(t *testing.T) {
+				inWorld(t, 3, func(w *world) {
+					var calls []func() error
+					for replica := range 4 {
+						calls = append(calls, try(w.inZone(replica%3, fault)))
+					}
+					w.wantOneWinner(calls)
+				})
+			})
+		}
+	}
+}
+
+// The leftover key keeps the vote split, and nine requests would take 2.7 s.
+func TestSplitVotesEndWithTheTimeLimitOfATry(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		w.take(0)
+		w.faulty[1].Delay(0, 150*time.Millisecond)
+		w.faulty[2].Refuse(syscall.ECONNREFUSED)
+		start := time.Now()
+		w.wantShape(w.rs.NewMutex(name).TryLock(), "node 2: connection refused; node taken 0")
+		const cleanup = 250 * time.Millisecond
+		if took, most := time.Since(start), 2*nodeTimeout+cleanup; took > most {
+			w.Errorf("TryLock took %v, want at most %v", took, most)
+		}
+		if got := w.acquires(0); got < 2 {
+			w.Errorf("TryLock has asked %d times, want at least 2", got)
+		}
+		time.Sleep(time.Second)
+		if keys := w.nodes[1].Keys(); len(keys) > 0 {
+			w.Errorf("node 1 has the keys %v, want none", keys)
+		}
+	})
+}
+
+func TestTryLockGeneratesOneValueInASplitVote(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		w.take(0)
+		w.faulty[2].Refuse(syscall.ECONNREFUSED)
+		values := 0
+		m := w.rs.NewMutex(name, redsync.WithGenValueFunc(func() (string, error) { values++; return "worker", nil }))
+		w.wantShape(m.TryLock(), "node 2: connection refused; node taken 0")
+		if asked := w.acquires(0); values != 1 || asked != 1 {
+			w.Errorf("got %d values and %d acquires, want 1 of each", values, asked)
+		}
+	})
+}
+
+func TestTryLockOnOneNodeIsAPlainSet(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		w.take(0)
+		w.wantShape(w.rs.NewMutex(name).TryLock(), "taken[0]")
+		if sent := w.faulty[0].Requests(); len(sent) != 1 || sent[0].Explain {
+			w.Errorf("got the requests %+v, want one acquire without Explain", sent)
+		}
+	})
+}
+
+// Each call makes the last of its counted tries itself, even behind other goroutines.
+func TestLastTryOfEachGoroutineAsksTheNodes(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		w.take(0, 1, 2)
+		const calls = 50
+		var all sync.WaitGroup
+		for range calls {
+			all.Go(func() {
+				m := w.rs.NewMutex(name, redsync.WithRedlatch(redlatch.WithMaxWait(time.Second)))
+				w.wantShape(m.Lock(), "taken[0 1 2]")
+			})
+		}
+		time.Sleep(time.Second - time.Millisecond)
+		before := w.acquires(0)
+		all.Wait()
+		if got := w.acquires(0) - before; got < calls {
+			w.Errorf("got %d last tries, want %d", got, calls)
+		}
+	})
+}
