@@ -70,11 +70,13 @@ func WithExpiry(expiry time.Duration) Option { return func(m *Mutex) { m.terms.E
 // slow server: see [WithNodeTimeout]. While too few servers answer, [Locker.Lead] keeps trying.
 func WithNoWait() Option { return WithMaxWait(0) }
 
-// WithMaxWait limits how long a call waits for the lock. After the duration d, the call asks the servers one last time.
-// If another client still holds the lock, the call fails with [ErrTaken]. By default, a call waits until its context
-// ends. If d is 0, the call does not wait. TryLock ignores the option, and [Locker.Lead] keeps trying while too few servers
-// answer. A mutex of package redsync, the drop-in, still gives up after its 32 tries, which take about 5 s. For a longer
-// wait, also raise its WithTries.
+// WithMaxWait limits how long a call waits for the lock. After the duration d, the call makes one last try, and fails with
+// [ErrTaken] if another client still holds the lock. On several servers, a call that waits behind another goroutine skips that
+// try if its Locker has just found the lock taken.
+//
+// By default, a call waits until its context ends. If d is 0, the call does not wait. TryLock ignores the option, and
+// [Locker.Lead] keeps trying while too few servers answer. A mutex of package redsync, the drop-in, still gives up after its 32
+// tries, which take about 5 s. For a longer wait, also raise its WithTries.
 func WithMaxWait(d time.Duration) Option {
 	return func(m *Mutex) { m.maxWait = d }
 }

@@ -75,6 +75,10 @@ func (c *call) lockRules(budget Budget) waitRules {
 	if k.Shared {
 		readers = min(maxReaderSeats, budget.Askers)
 	}
+	var takenLasts time.Duration
+	if len(c.line.nodes.All) > 1 && !k.CountsTries() { // hundreds of last tries would keep the vote split
+		takenLasts = k.Timeout()
+	}
 	return waitRules{
 		Name:            k.Key,
 		Span:            c.span,
@@ -84,6 +88,7 @@ func (c *call) lockRules(budget Budget) waitRules {
 		KeepsValue:      k.GeneratesValues(),
 		Readers:         readers,
 		YieldsToPollers: k.YieldsToPollers(),
+		TakenLasts:      takenLasts,
 	}
 }
 

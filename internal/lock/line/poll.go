@@ -36,7 +36,7 @@ func (w *waiter) mustPoll() bool {
 	case w.seating.seated():
 		return w.line.pollsFor(&w.waitRules)
 	}
-	return w.tries.isLast()
+	return w.tries.isLast() && w.seating.taken == nil
 }
 
 // beginPolling leaves all queues. The next request is that of the next try.

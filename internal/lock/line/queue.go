@@ -118,7 +118,7 @@ func (q *processQueue) seatingOf(m *member) seating {
 	defer q.mu.Unlock()
 	l := m.queue
 	if m.list != &l.seated {
-		return seating{crowded: l.failure != nil || l.len() > m.Permits, refused: l.refused}
+		return seating{crowded: l.failure != nil || l.len() > m.Permits, refused: l.refused, taken: l.takenWithin(m.TakenLasts)}
 	}
 	q.assignSeats(l) // m may have become stale
 	return seating{rank: m.rank, first: m == l.seated.first(), wasFree: l.wasFree}
@@ -180,6 +180,19 @@ func (q *processQueue) recordFailure(m *member, failure *lease.Failure, refused 
 		}
 	}
 	l.failure, l.refused = failure, refused
+	l.takenAt = time.Time{}
+	if failure.Has(lease.Taken) {
+		l.takenAt = time.Now()
+	}
+}
+
+// recordRequest records that m asks the nodes. If the lock has become free, m receives it before the goroutines without a seat.
+func (q *processQueue) recordRequest(m *member) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if l := m.queue; !l.takenAt.IsZero() {
+		l.takenAt = time.Now()
+	}
 }
 
 // lastFailure returns the latest failure that recordFailure has recorded, or nil if there is none.

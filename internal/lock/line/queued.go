@@ -130,6 +130,7 @@ func (k *queued) ask(ctx context.Context) *lease.Failure {
 	if len(k.member.prompt) > 0 {
 		<-k.member.prompt
 	}
+	k.line.queue.recordRequest(k.member)
 	k.last = k.acceptOrJoin(ctx, notices, entry)
 	k.record(&k.last)
 	k.line.queue.recordValues(k.member, holderOf(&k.last.Tally), attempt.Value())

@@ -30,6 +30,8 @@ type waitRules struct {
 
 	YieldsToPollers bool // from time to time, the call lets polling clients acquire the lock first
 
+	// TakenLasts is how long another goroutine's "taken" replaces the last try of a call without a seat. With 0, it never does.
+	TakenLasts time.Duration
 }
 
 // keepsDelays reports whether a call that the nodes cannot notify polls only after the user's delays.

@@ -33,6 +33,7 @@ type lockQueue struct {
 
 	failure *lease.Failure // the failure of the latest attempt
 	refused bool           // a quorum of the nodes has answered that attempt
+	takenAt time.Time      // when that failure was a "taken", or a goroutine began to check it since; otherwise zero
 	values  []string       // the latest unique values that identify the lock: see processQueue.remember
 }
 
@@ -65,6 +66,8 @@ type seating struct {
 	crowded bool // the goroutine has no seat, and the lock is probably taken
 	refused bool // the goroutine has no seat, and the nodes have refused one that has
 	wasFree bool // see lockQueue.wasFree
+
+	taken *lease.Failure // the goroutine has no seat, and this failure replaces its last try; or nil
 }
 
 func (s seating) seated() bool { return !s.rank.IsZero() }
@@ -122,6 +125,14 @@ func (l *lockQueue) len() int {
 	return l.seated.Len() + l.unpressed.Len() + l.fresh.Len() + l.late.Len()
 }
 
+// takenWithin returns the latest failure if the lock was known to be taken within the duration d, or else nil.
+func (l *lockQueue) takenWithin(d time.Duration) *lease.Failure {
+	if l.takenAt.IsZero() || time.Since(l.takenAt) >= d {
+		return nil
+	}
+	return l.failure
+}
+
 // all returns all members. Without an overload, they are in the order of arrival.
 func (l *lockQueue) all() (all []*member) {
 	for _, ms := range []*members{&l.seated, &l.unpressed, &l.late, &l.fresh} {
@@ -172,6 +183,7 @@ func (l *lockQueue) fillSeats(seats int, o overload, now time.Time) {
 
 // callReaders makes up to the given number of readers ask the nodes, because one of them has acquired the lock.
 func (l *lockQueue) callReaders(seats int, o overload) {
+	l.takenAt = time.Time{} // the lock is open to readers
 	for m := l.seated.first(); m != nil; m = m.next() {
 		signal(m.prompt)
 	}
