@@ -62,14 +62,19 @@ func (p *tenantPool) Register(ctx context.Context, r pool.Registration) (pool.Re
 	return p.registrar.Register(ctx, r)
 }
 
+// lockerOfTenants returns a Locker with a tenantPool for each node.
+func lockerOfTenants(w *locktest.World, open *atomic.Bool) *redlatch.Locker {
+	var pools []pool.Pool
+	for i, faulty := range w.Faulty {
+		pools = append(pools, &tenantPool{faulty, w.T, w.Nodes[i], open})
+	}
+	return redlatch.New(pools...)
+}
+
 func runTenants(t *testing.T, f func(w *locktest.World, open *atomic.Bool)) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var open atomic.Bool
-		var pools []pool.Pool
-		for i, faulty := range w.Faulty {
-			pools = append(pools, &tenantPool{faulty, w.T, w.Nodes[i], &open})
-		}
-		w.Locker = redlatch.New(pools...)
+		w.Locker = lockerOfTenants(w, &open)
 		f(w, &open)
 		w.Must(w.Locker.Close(context.Background()))
 	})
