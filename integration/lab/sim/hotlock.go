@@ -3,12 +3,21 @@ package sim
 import "time"
 
 // A booking lasts for only about ten round trips, and the turns of other scenarios are mostly longer. In the scenarios of
-// this file, the clients of a single node therefore take many short turns, and the faults begin during those turns.
+// this file, the clients therefore take many short turns, and the faults begin during those turns. On three nodes, such turns
+// split many votes instead.
 
 // firstHotSeed is the first seed whose scenario has a hot lock. These seeds end at firstCompositeSeed.
 const firstHotSeed = firstCompositeSeed / 2
 
 func hasHotLock(seed uint64) bool { return firstHotSeed <= seed && seed < firstCompositeSeed }
+
+// hotNodes returns the number of nodes for a seed with a hot lock. A third of these seeds have three nodes.
+func hotNodes(seed uint64) int {
+	if mix(seed, 0x3407)%3 == 0 {
+		return 3
+	}
+	return 1
+}
 
 // addHotLock replaces the cycles of the workers by short turns, and moves the faults into that time.
 func (g *generator) addHotLock(s *scenario) {
@@ -19,7 +28,9 @@ func (g *generator) addHotLock(s *scenario) {
 	turn := min(max(10*trip, 5*time.Millisecond), s.unit/4) // about as long as a booking
 	plain := g.chance(0.8)                                  // otherwise, some clients must not book
 	s.guarded = s.guarded && !plain
-	s.nodes[0].replicatesQueues = true
+	for i := range s.nodes {
+		s.nodes[i].replicatesQueues = true
+	}
 	each, turns := pick(g, 6, 10, 20), 0
 	for i := range s.clients {
 		c := &s.clients[i]
@@ -101,6 +112,9 @@ func (g *generator) handoffFault(s *scenario, turn time.Duration) fault {
 		part: g.part(), client: g.IntN(len(s.clients)), at: 1, d: g.between(4*turn, 2*s.unit),
 		kind: pick(g, loseNotifications, slowNotifications, repeatNotifications, uncountedSubscribers,
 			slow, slow, closeConnections),
+	}
+	if len(s.nodes) > 1 {
+		f.node = g.IntN(len(s.nodes))
 	}
 	switch f.kind {
 	case slow: // a few requests arrive after their calls have ended, while the lock stays hot

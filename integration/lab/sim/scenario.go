@@ -269,7 +269,7 @@ func (g *generator) scenario(seed uint64) *scenario {
 	g.noFaults = g.noFaults || g.sameStart && g.chance(0.5)
 	nodes := pick(g, 1, 1, 1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 6, 7)
 	if hasHotLock(seed) {
-		nodes = 1
+		nodes = hotNodes(seed)
 	}
 	s.old, s.new = quorum.First(nodes), quorum.First(nodes)
 	if nodes > 1 && g.chance(0.2) {
