@@ -130,6 +130,7 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 	switch {
 	case err != nil:
 		err = w.errorOf(err)
+		w.reportDoubtfulHolder(err)
 	case ctx.Err() != nil: // ctx was cancelled while Hold was acquiring the lock
 		held.Release()
 		err = context.Cause(ctx)

@@ -3,13 +3,16 @@
 package hold
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/status"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
+	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -39,6 +42,21 @@ func (w *waiter) obstacle(l status.Lock) string {
 // startedBy reports whether the value is that of the redlatch run that has started this process.
 func (w *waiter) startedBy(value string) bool {
 	return slices.Contains(w.Environment, "REDLATCH_VALUE="+value)
+}
+
+// reportDoubtfulHolder prints the result err of a wait if the lock counts as taken only because servers fail. The key may be a
+// leftover, and with -E 0, nothing else would show why the job does not run.
+func (w *waiter) reportDoubtfulHolder(err error) {
+	var vote dropin.Failure
+	hasVote := errors.As(err, &vote) && errors.As(err, new(*redlatch.NodeError))
+	if !errors.Is(err, redlatch.ErrTaken) || !hasVote || vote.Taken() {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.failing()|w.guardedUntil(w.start) != 0 {
+		w.printf("%v", err)
+	}
 }
 
 // guardLeft returns how long the restart guard leaves too few servers to grant the lock. It returns 0 if the guard is

@@ -160,3 +160,34 @@ func TestReportsUnusualHolders(t *testing.T) {
 		})
 	}
 }
+
+func TestFailedServerIsNamedIfOneKeyBlocksTheLock(t *testing.T) {
+	const holder = "another client holds the lock: a:6379: another client holds the lock"
+	tests := map[string]struct {
+		keys int
+		fail func(*fakeServer)
+		want []string
+	}{
+		"dead":         {1, func(s *fakeServer) { s.Refuse(errDown) }, []string{holder + "; c:6379: connection refused"}},
+		"hung":         {1, func(s *fakeServer) { s.Hang() }, []string{holder + "; c:6379: no answer"}},
+		"guard":        {1, func(s *fakeServer) { s.Refuse(pool.ErrQuarantined) }, []string{holder + "; c:6379: "}},
+		"whole holder": {2, func(s *fakeServer) { s.Refuse(errDown) }, nil},
+	}
+	for name, test := range tests {
+		for _, wait := range []time.Duration{0, 2 * time.Second} {
+			t.Run(name+"/"+wait.String(), func(t *testing.T) {
+				lines, err := waitOn(t, "a:6379,b:6379,c:6379", func(c *Config, all []*fakeServer) {
+					c.Wait = wait
+					for _, s := range all[:test.keys] {
+						s.node.Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: c.Name, Value: "another", Expiry: time.Minute})
+					}
+					test.fail(all[2])
+				})
+				if !errors.Is(err, redlatch.ErrTaken) {
+					t.Errorf("got %v, want ErrTaken", err)
+				}
+				wantLines(t, lines, test.want...)
+			})
+		}
+	}
+}
