@@ -76,7 +76,7 @@ func (n *Node) trackSilence(ctx context.Context, req *nodeRequest) (pool.Answer,
 	if req.Op == pool.Extend {
 		n.recordExtension(err)
 	}
-	if n.end(err, timeout) {
+	if n.end(sent, err, timeout) {
 		n.probe(ctx, req, spare) // if the request was shorter than a handshake, only a probe can connect
 	}
 	if err != nil {

@@ -135,7 +135,7 @@ func (n *Node) sendProbe(ctx context.Context, via pool.Pool, check pool.Request,
 	n.prober.finish(s, sent, err)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.hear(err)
+	n.hear(sent, err)
 }
 
 // finish records the result of a probe that the search s has sent at the given time.

@@ -139,13 +139,13 @@ func (s *Server) silenceEnds() <-chan struct{} {
 	return s.answers
 }
 
-// end records the result of a request that begin has counted. It reports whether the server needs a probe, because it is
-// silent and other requests are unlikely to change that.
-func (s *Server) end(err error, timeout time.Duration) (needsProbe bool) {
+// end records the result of a request that begin has counted at the time sent. It reports whether the server needs a probe,
+// because it is silent and other requests are unlikely to change that.
+func (s *Server) end(sent time.Time, err error, timeout time.Duration) (needsProbe bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.underWay--
-	s.hear(err)
+	s.hear(sent, err)
 	if s.silence.since.IsZero() {
 		return false
 	}
@@ -153,11 +153,12 @@ func (s *Server) end(err error, timeout time.Duration) (needsProbe bool) {
 }
 
 // hear ends the silence unless err means that the caller has stopped waiting. A server that refuses a request or a
-// connection is failing, but costs no time. The caller holds mu.
-func (s *Server) hear(err error) {
+// connection is failing, but is not silent. The caller holds mu.
+func (s *Server) hear(sent time.Time, err error) {
 	if request.Unanswered(err) || errors.Is(err, context.Canceled) {
 		return
 	}
+	s.recordReach(sent, err)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		s.down = time.Now()
 	}
@@ -183,14 +184,22 @@ func (s *Server) recordProbe(now time.Time) {
 	s.silence.sent = now
 }
 
-// Unavailable is called before req is sent if the quorum can do without the node. If the node is unresponsive, it returns
-// an error that matches [pool.ErrNotSent]. If only a probe can show that the node has recovered, it asks for one.
+// Unavailable is called before req is sent if the quorum can do without the node. If the node is unresponsive, or
+// unreachable for a try, it returns an error that matches [pool.ErrNotSent]. If only a probe can show that the node has recovered, it
+// asks for one.
 func (n *Node) Unavailable(ctx context.Context, req *request.Spec) error {
 	n.mu.Lock()
 	now := time.Now()
 	condition, state, clogged := n.condition(now, req.Limits.Timeout), n.silence, n.clogged(req)
 	n.mu.Unlock()
-	if condition != Unresponsive {
+	var reason error
+	switch {
+	case condition == Unresponsive:
+		reason = message.Errorf("%w: the node is asked again after it has answered a probe", noAnswerFor(now.Sub(state.since)))
+	case req.IsTry():
+		reason = n.Unreachable()
+	}
+	if reason == nil {
 		return nil
 	}
 	skipped := &nodeRequest{Spec: req.Hardened()}
@@ -198,7 +207,7 @@ func (n *Node) Unavailable(ctx context.Context, req *request.Spec) error {
 		return nil
 	}
 	n.probe(ctx, skipped, spare)
-	return pool.NotSent(message.Errorf("%w: the node is asked again after it has answered a probe", noAnswerFor(now.Sub(state.since))))
+	return pool.NotSent(reason)
 }
 
 // explain adds what is known about the server to err, with which req has failed. The request began at start, with the given

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -149,7 +150,7 @@ func TestTakeoverBesideADeadNodeIsNotTaken(t *testing.T) {
 
 // After a short pause, the client skips the hung node. After a longer one, it asks the node, in case a partition has ended.
 func TestHungNodeHoldsUpNoSplitVote(t *testing.T) {
-	for pause, most := range map[time.Duration]time.Duration{locktest.NodeTimeout: 0, 1200 * time.Millisecond: locktest.Cleanup} {
+	for pause, most := range map[time.Duration]time.Duration{locktest.NodeTimeout: 0, 1200 * time.Millisecond: time.Millisecond} {
 		locktest.Run(t, 3, func(w *locktest.World) {
 			silence(w, 2, pause)
 			w.Take(0)
@@ -188,4 +189,47 @@ func TestReconnectedNodeDecidesASplitVote(t *testing.T) {
 			w.Must(w.NewMutex().TryLock(w.Context()))
 		})
 	}
+}
+
+// failSlowly gives the Locker a client that retries for 100 ms before it reports that node 2 is dead.
+func failSlowly(w *locktest.World) (dead *atomic.Bool) {
+	dead = new(atomic.Bool)
+	dead.Store(true)
+	retrying := func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+		if !dead.Load() {
+			return w.Faulty[2].Ask(ctx, req)
+		}
+		time.Sleep(100 * time.Millisecond)
+		return pool.Answer{}, pool.NotSent(errRefused)
+	}
+	w.Locker = redlatch.New(w.Faulty[0], w.Faulty[1], locktest.BoundedFunc(retrying))
+	w.Must(w.Locker.NewMutex("other").Lock(w.Context()))
+	time.Sleep(200 * time.Millisecond)
+	return dead
+}
+
+func TestNodeThatFailsSlowlyHoldsUpNoSplitVote(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		failSlowly(w)
+		w.Take(0)
+		m := w.NewMutex(locktest.WithTries(1), locktest.WithGenValueFunc(func() (string, error) { return "worker", nil }))
+		g := w.StartLock(m)
+		<-g.Done
+		wantOnly(w, g.Err, redlatch.ErrTaken)
+		if w.WantErr(g.Err, errRefused); g.Took != 0 {
+			w.Errorf("the try took %v, want 0s", g.Took)
+		}
+	})
+}
+
+// The first request skips node 2, and its probe shows that the node works again.
+func TestRestartedNodeDecidesASplitVote(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		dead := failSlowly(w)
+		dead.Store(false)
+		w.Faulty[1].Delay(0, time.Millisecond)
+		w.Faulty[2].Delay(2*time.Millisecond, 2*time.Millisecond)
+		w.Take(0)
+		w.Must(w.NewMutex().TryLock(w.Context()))
+	})
 }

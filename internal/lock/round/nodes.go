@@ -42,6 +42,16 @@ func (ns *Nodes) slow(now time.Time, timeout time.Duration) (slow, unresponsive 
 	return slow, unresponsive
 }
 
+// unreachable returns the nodes that [node.Server.Unreachable] reports.
+func (ns *Nodes) unreachable() (unreachable quorum.Set) {
+	for i, n := range ns.All {
+		if n.Unreachable() != nil {
+			unreachable = unreachable.With(i)
+		}
+	}
+	return unreachable
+}
+
 // Stalled reports whether the quorum needs a node whose silence is between the two given lengths.
 func (ns *Nodes) Stalled(now time.Time, atLeast, limit time.Duration) bool {
 	silentFor := func(d time.Duration) bool {
