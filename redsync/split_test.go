@@ -117,6 +117,21 @@ func TestSplitVotesEndWithTheTimeLimitOfATry(t *testing.T) {
 	})
 }
 
+// The second request meets a stall, for which a first request would wait for the whole expiry.
+func TestStallAfterASplitVoteEndsWithTheTimeLimit(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		w.take(0)
+		w.faulty[1].Delay(0, 10*time.Millisecond)
+		w.faulty[2].Refuse(syscall.ECONNREFUSED)
+		time.AfterFunc(15*time.Millisecond, w.faulty[1].Hang)
+		start := time.Now()
+		w.wantShape(w.rs.NewMutex(name).TryLock(), "node 2: connection refused; node taken 0")
+		if took := time.Since(start); took != 2*nodeTimeout {
+			w.Errorf("TryLock took %v, want %v", took, 2*nodeTimeout)
+		}
+	})
+}
+
 func TestTryLockGeneratesOneValueInASplitVote(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		w.take(0)

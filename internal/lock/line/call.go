@@ -153,9 +153,6 @@ func (c *call) record(o *lease.Outcome) {
 	}
 }
 
-// stopped reports whether ctx has ended, or the Locker was closed.
-func (c *call) stopped(ctx context.Context) bool { return !pause(ctx, c.line.closed, 0) }
-
 // giveUp returns the failure of a call that stops waiting because ctx has ended or the Locker was closed. The last argument
 // is the failure of the latest try, or nil.
 func (c *call) giveUp(ctx context.Context, last *lease.Failure) *lease.Failure {

@@ -22,7 +22,8 @@ func (c *call) tryNow(ctx context.Context, last bool) (lease.Outcome, *lease.Fai
 	}
 
 	inTime := ctx
-	if limit, applies := c.lock.SplitVoteLimit(); applies {
+	limit, limited := c.lock.SplitVoteLimit()
+	if limited {
 		var cancel context.CancelFunc
 		inTime, cancel = context.WithDeadline(ctx, start.Add(limit))
 		defer cancel()
@@ -32,15 +33,15 @@ func (c *call) tryNow(ctx context.Context, last bool) (lease.Outcome, *lease.Fai
 		if !isSplit {
 			break
 		}
-		if !pause(inTime, c.line.closed, delay) {
-			if c.stopped(ctx) {
-				failure = c.giveUp(ctx, failure)
-			}
+		if limited && time.Since(start)+delay+c.timeForRepetition(&o) > limit {
 			break
+		}
+		if !pause(ctx, c.line.closed, delay) {
+			return o, c.giveUp(ctx, failure)
 		}
 		next, nextFailure := c.acquireOrAbort(inTime, false) // on a slow node, it could find the key of the first request
 		if next.Ended && ctx.Err() == nil {
-			break // the time limit has passed, which is no error of the caller's context
+			break // the request has outlasted the time limit, which is no error of the caller's context
 		}
 		o, failure = next, nextFailure
 	}
@@ -73,4 +74,11 @@ func (c *call) delayAfter(o *lease.Outcome, splits int) (delay time.Duration, is
 		return base + c.lock.Machine.N(base*time.Duration(splits)), true
 	}
 	return 0, false // another client may hold the lock, or too few nodes answer
+}
+
+// timeForRepetition returns how long a further request needs after o, with a margin. The duration of o alone could be that of a
+// wait for a hung node.
+func (c *call) timeForRepetition(o *lease.Outcome) time.Duration {
+	_, longest := c.line.nodes.RoundTrips()
+	return 2 * min(o.Elapsed, longest)
 }
