@@ -1,15 +1,21 @@
 package redsync_test
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
+	ownredigo "github.com/go-redsync/redsync/v4/redis/redigo"
+	redigo "github.com/gomodule/redigo/redis"
+
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/memory"
 	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/redsync"
 	"github.com/redlatch/redlatch/redsync/redis"
@@ -95,11 +101,11 @@ func TestOneOfSimultaneousTriesWins(t *testing.T) {
 	}
 }
 
-// The leftover key keeps the vote split, and nine requests would take 2.7 s.
+// The leftover key keeps the vote split, and nine requests would take at least 1.8 s.
 func TestSplitVotesEndWithTheTimeLimitOfATry(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		w.take(0)
-		w.faulty[1].Delay(0, 150*time.Millisecond)
+		w.faulty[1].Delay(0, 100*time.Millisecond)
 		w.faulty[2].Refuse(syscall.ECONNREFUSED)
 		start := time.Now()
 		w.wantShape(w.rs.NewMutex(name).TryLock(), "node 2: connection refused; node taken 0")
@@ -174,4 +180,71 @@ func TestLastTryOfEachGoroutineAsksTheNodes(t *testing.T) {
 			w.Errorf("got %d last tries, want %d", got, calls)
 		}
 	})
+}
+
+// A redigoConn imitates a connection of redigo to a node, with the commands that redsync's own pool sends for a try.
+type redigoConn struct {
+	redigo.Conn
+	node *memory.Node
+	link *pooltest.Faulty
+	gets *atomic.Int32
+}
+
+func (redigoConn) Err() error   { return nil }
+func (redigoConn) Close() error { return nil }
+
+func (c redigoConn) Do(command string, args ...any) (any, error) {
+	req := pool.Request{Op: pool.Release, Name: name, Expiry: expiry}
+	switch command {
+	case "": // the pool flushes the connection
+		return nil, nil
+	case "GET":
+		c.gets.Add(1)
+		return c.node.Keys()[name], nil
+	case "SET":
+		req.Op, req.Value = pool.Acquire, args[1].(string)
+	default:
+		if args[1] != 1 {
+			return nil, redigo.Error("NOPERM no helper keys")
+		}
+		req.Value = args[3].(string)
+	}
+	a, err := c.link.Ask(context.Background(), req)
+	switch {
+	case err != nil, a.State != pool.Yes && req.Op == pool.Acquire:
+		return nil, err
+	case req.Op == pool.Acquire:
+		return "OK", nil
+	}
+	return int64(1), nil
+}
+
+// withOwnPools is like inZone, for a program that has kept the pools of redsync. It counts their GETs.
+func (w *world) withOwnPools(zone int, gets *atomic.Int32) *redsync.Redsync {
+	var pools []redis.Pool
+	for i, node := range w.nodes {
+		conn := redigoConn{node: node, link: pooltest.Wrap(node), gets: gets}
+		if i != zone {
+			conn.link.Delay(time.Millisecond, time.Millisecond)
+		}
+		pools = append(pools, ownredigo.NewPool(&redigo.Pool{Dial: func() (redigo.Conn, error) { return conn, nil }}))
+	}
+	return redsync.New(pools...)
+}
+
+// SET NX does not report the competitor, so these pools read its value, but only among several nodes.
+func TestOneOfSimultaneousTriesWinsWithOwnPools(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		inWorld(t, nodes, func(w *world) {
+			var gets atomic.Int32
+			var calls []func() error
+			for zone := range 3 {
+				calls = append(calls, w.withOwnPools(zone, &gets).NewMutex(name).TryLock)
+			}
+			w.wantOneWinner(calls)
+			if nodes == 1 && gets.Load() > 0 {
+				w.Errorf("the only node has received %d GETs, want none", gets.Load())
+			}
+		})
+	}
 }

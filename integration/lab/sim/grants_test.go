@@ -18,3 +18,16 @@ func TestHotLocksHaveGrants(t *testing.T) {
 
 // The numbers of bookings are random, so a history must not depend on them. For the tolerance, see TestSeedsReplay.
 func TestHotSeedsReplay(t *testing.T) { checkReplays(t, firstHotSeed, 20, 3) }
+
+func TestHotLocksAlsoHaveThreeNodes(t *testing.T) {
+	const seeds = 40
+	onThree := 0
+	for seed := uint64(1); seed <= seeds; seed++ {
+		if len(generate(firstHotSeed+seed).nodes) == 3 {
+			onThree++
+		}
+	}
+	if onThree < seeds/8 {
+		t.Errorf("got three nodes in %d of %d scenarios, want at least %d", onThree, seeds, seeds/8)
+	}
+}

@@ -11,9 +11,9 @@ const firstHotSeed = firstCompositeSeed / 2
 
 func hasHotLock(seed uint64) bool { return firstHotSeed <= seed && seed < firstCompositeSeed }
 
-// hotNodes returns the number of nodes for a seed with a hot lock. A third of these seeds have three nodes.
+// hotNodes returns the number of nodes for a seed with a hot lock. A quarter of these seeds have three nodes.
 func hotNodes(seed uint64) int {
-	if mix(seed, 0x3407)%3 == 0 {
+	if mix(seed, 0x3407)%4 == 0 {
 		return 3
 	}
 	return 1

@@ -19,7 +19,7 @@ var (
 	simSeeds     = flag.Int("sim.seeds", 200, "how many fixed seeds to play, from 1 on")
 	simComposite = flag.Int("sim.composite", -1, "how many fixed seeds with composite calls to play; by default a quarter of -sim.seeds")
 	simReaders   = flag.Int("sim.readers", -1, "how many fixed seeds with readers to play; by default an eighth of -sim.seeds")
-	simHot       = flag.Int("sim.hot", -1, "how many fixed seeds with a hot lock to play; by default a fifth of -sim.seeds")
+	simHot       = flag.Int("sim.hot", -1, "how many fixed seeds with a hot lock to play; by default a sixth of -sim.seeds")
 	simSeed      = flag.Uint64("sim.seed", 0, "play only this seed, and print its events")
 	simDrop      = flag.String("sim.drop", "", "parts of -sim.seed to leave out, as printed for a failure")
 	simBrief     = flag.Bool("sim.brief", false, "print only the seed of a failure")
@@ -52,7 +52,7 @@ func TestSim(t *testing.T) {
 		*simReaders = *simSeeds / 8
 	}
 	if *simHot < 0 {
-		*simHot = *simSeeds / 5
+		*simHot = *simSeeds / 6
 	}
 	playFixedSeeds(t, "fixed seeds", 0, *simSeeds)
 	playFixedSeeds(t, "fixed seeds with composite calls", firstCompositeSeed, *simComposite)

@@ -66,10 +66,10 @@ func (c *call) delayAfter(o *lease.Outcome, splits int) (delay time.Duration, is
 	if o.Ended || o.Verdict != quorum.Lost {
 		return 0, false
 	}
-	switch standingOf(&o.Tally, c.line.nodes, c.lease.Value(), o.Votes.Yes) {
-	case leads:
+	switch standing := standingOf(&o.Tally, c.line.nodes, c.lease.Value(), o.Votes.Yes); {
+	case standing == leads:
 		return 0, true
-	case behind:
+	case standing == behind, standing == unknown && !o.Taken():
 		base := max(o.Elapsed, minPoll)
 		return base + c.lock.Machine.N(base*time.Duration(splits)), true
 	}

@@ -191,3 +191,23 @@ func TestCloseAfterASplitVote(t *testing.T) {
 		})
 	}
 }
+
+// A pool of another library need not report which client has its key.
+func TestSplitVoteWithoutTheValuesOfCompetitors(t *testing.T) {
+	withoutOwners := func(p pool.Pool) pool.Pool {
+		return locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			a, err := p.Ask(ctx, req)
+			a.Owner = ""
+			return a, err
+		})
+	}
+	locktest.Run(t, 3, func(w *locktest.World) {
+		w.Faulty[2].Refuse(locktest.ErrDown)
+		w.Take(0)
+		m := redlatch.New(withoutOwners(w.Faulty[0]), w.Faulty[1], w.Faulty[2]).NewMutex(locktest.Name, redlatch.WithNoWait())
+		g := w.StartLock(m)
+		w.Nodes[0].Clear() // the competitor gives its vote back
+		<-g.Done
+		w.Must(g.Err)
+	})
+}

@@ -124,7 +124,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"node never asked again", "a node that did not answer once never receives a request again",
-		[]edit{{"internal/lock/node/probe.go", "n.hear(err)", ""}}, 10000,
+		[]edit{{"internal/lock/node/probe.go", "n.hear(sent, err)", ""}}, 10000,
 	},
 	{
 		"release dropped too early", "a pending release is dropped after the expiry, although a node that hangs may still run the acquire before it",
