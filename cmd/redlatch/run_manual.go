@@ -81,7 +81,9 @@ Waiting:
 
 Redlatch waits for a holder silently, except on a terminal. It reports the
 restart guard and failing servers on stderr. Without --permits, it also reports
-a key that never expires, a long --min-hold, and a nested run.
+a key that never expires, a long --min-hold, and a nested run. If -n or -w gives
+up on a lock that a failed server might have granted, redlatch names that
+server, even with -E 0.
 
 Do not nest runs for one lock, because the inner run waits for the outer one.
 Even a reader inside a reader does so if a writer waits between them.
