@@ -11,8 +11,9 @@
 // expect has the assertions. Package servers controls the containers, and package soak causes random faults.
 //
 // The directory compat compares the working tree with the releases. The directory lab contains the model, the simulator,
-// the search and the benchmarks. The other packages each test one topic without containers, or contain the programs that
-// the guides show.
+// the search and the benchmarks. Package asone compares programs on several servers, of which a minority fails, with the
+// same programs on one healthy server. The other packages each test one topic without containers, or contain the programs
+// that the guides show.
 //
 // # Containers
 //

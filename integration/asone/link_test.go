@@ -1,0 +1,63 @@
+package asone
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/redsync/redis"
+)
+
+// jitter is the longest random delay of a request. It lets simultaneous requests reach the servers in different orders.
+const jitter = 500 * time.Microsecond
+
+// A link connects one process to one server. It is safe for concurrent use.
+type link struct {
+	*pooltest.Faulty
+	trip time.Duration
+
+	mu     sync.Mutex
+	random *rand.Rand // guarded by mu
+}
+
+var (
+	_ pool.Listener = (*link)(nil)
+	_ redis.Pool    = (*link)(nil)
+)
+
+// Ask implements [pool.Pool].
+func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	l.Faulty.Delay(l.trip/2+l.nextJitter(), l.trip/2)
+	l.Faulty.ClearRequests() // the list would only fill the memory
+	return l.Faulty.Ask(ctx, req)
+}
+
+// Get implements [redis.Pool]. The drop-in never calls Get, because a link is also a [pool.Pool].
+func (*link) Get(context.Context) (redis.Conn, error) { return nil, errors.ErrUnsupported }
+
+func (l *link) nextJitter() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return time.Duration(l.random.Int64N(int64(jitter)))
+}
+
+// follow gives the link the faults that a client sees if its server is in the given state.
+func (l *link) follow(server state) {
+	var refusal error
+	if server == down {
+		refusal = syscall.ECONNREFUSED
+	}
+	l.Faulty.Refuse(refusal)
+	l.Faulty.FailListen(refusal)
+	l.Faulty.DropNotifications(server == hung)
+	if server == hung {
+		l.Faulty.Hang()
+	} else {
+		l.Faulty.Resume()
+	}
+}

@@ -1,0 +1,69 @@
+package asone
+
+import (
+	"context"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"testing"
+	"time"
+)
+
+// A program is a row of the table. Its function makes calls until ctx ends, and returns when these calls have returned.
+type program struct {
+	name string
+	run  func(ctx context.Context, w *world)
+}
+
+var programs = []program{
+	{"handler", handler},
+	{"hot-mutex", hotMutex},
+	{"busy-lock", busyLock},
+	{"duplicates", duplicates},
+	{"cron", cron},
+	{"cron-in-new-processes", cronInNewProcesses},
+	{"daily", daily},
+	{"cache", cacheMisses},
+	{"leader", leader},
+	{"transfers", transfers},
+	{"exports", exports},
+	{"exports-at-once", exportsAtOnce},
+	{"readers", readers},
+	{"uploads", uploads},
+	{"hot-tokens", hotTokens},
+	{"overload", overload},
+	{"stampede", stampede},
+	{"drop-in-lock", dropInLock},
+	{"drop-in-cron", dropInCron},
+	{"drop-in-cron-in-new-processes", dropInCronInNewProcesses},
+}
+
+func TestMain(m *testing.M) {
+	runtime.GOMAXPROCS(1)   // the race detector can crash if two threads run timers of one bubble
+	debug.SetGCPercent(400) // saves time, because a play creates much garbage beside a small heap
+	os.Exit(m.Run())
+}
+
+func TestTable(t *testing.T) {
+	for row, p := range programs {
+		t.Run(p.name, func(t *testing.T) {
+			judges := make(map[time.Duration]*record) // by the restart guard
+			for column, l := range layouts {
+				if !selected(row, column) {
+					continue
+				}
+				t.Run(l.name, func(t *testing.T) {
+					if judges[l.guard] == nil {
+						judges[l.guard] = play(t, p, l.judge())
+					}
+					compare(t, play(t, p, l), judges[l.guard], l.judgedFrom)
+				})
+			}
+		})
+	}
+}
+
+// selected reports whether this run plays a cell. Without CI, it leaves out every third diagonal of the table.
+func selected(row, column int) bool {
+	return os.Getenv("CI") != "" || (row+column)%3 != 2
+}
