@@ -47,6 +47,13 @@ func stampede(ctx context.Context, w *world) {
 	})
 }
 
+// shortWait lets all replicas wait for a free lock for a few round trips, so that their last tries often meet.
+func shortWait(ctx context.Context, w *world) {
+	w.ticks(ctx, everyReplica, func(ctx context.Context, r *replica, t *tick) error {
+		return mayBeTaken(r.locker.Do(ctx, t.name, t.job(longJob), redlatch.WithMaxWait(10*time.Millisecond)))
+	})
+}
+
 // dropInLock updates three records between Lock and Unlock of the drop-in.
 func dropInLock(ctx context.Context, w *world) {
 	records := w.newResources(3)

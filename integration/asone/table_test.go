@@ -36,6 +36,7 @@ var programs = []program{
 	{"drop-in-lock", dropInLock},
 	{"drop-in-cron", dropInCron},
 	{"drop-in-cron-in-new-processes", dropInCronInNewProcesses},
+	{"short-wait", shortWait},
 }
 
 func TestMain(m *testing.M) {
