@@ -128,3 +128,24 @@ func TestReadersEnterAtTheirLastTry(t *testing.T) {
 		}
 	})
 }
+
+// The maximum wait ends during the first request, so all last tries begin at the same moment.
+func TestOneOfSimultaneousLastTriesWins(t *testing.T) {
+	short := redlatch.WithMaxWait(time.Microsecond)
+	for name, options := range map[string][]redlatch.Option{"queue": {short}, "polling": {short, redlatch.WithPolling(time.Second)}} {
+		t.Run(name, func(t *testing.T) {
+			locktest.Run(t, 3, func(w *locktest.World) {
+				all, _ := splitVotes(w, func(p pool.Pool) pool.Pool { return p }, options...)
+				winners := 0
+				for _, g := range all {
+					if <-g.Done; g.Err == nil {
+						winners++
+					}
+				}
+				if winners != 1 {
+					w.Errorf("got %d winners, want 1", winners)
+				}
+			})
+		})
+	}
+}

@@ -73,9 +73,12 @@ func (k *polling) try(ctx context.Context) (done bool, failure *lease.Failure) {
 		return true, nil
 	}
 	k.line.recordPoller(k.Name, k.YieldsToPollers, &o.Tally)
+	if k.tries.isLast() {
+		return true, k.abortLastTry(ctx)
+	}
 	failure = k.lease.Abort(ctx, o)
 	ended := ctx.Err() != nil && failure.Matches(ctx.Err())
-	return ended || o.Permanent || k.tries.isLast(), failure
+	return ended || o.Permanent, failure
 }
 
 // next implements [kind].

@@ -216,7 +216,7 @@ func (k *queued) try(ctx context.Context) (done bool, failure *lease.Failure) {
 		return true, k.interrupted(ctx, k.lease.Abort(ctx, o))
 	case o.Permanent || k.tries.over():
 		k.endAttempt()
-		return true, k.lease.Abort(ctx, o)
+		return true, k.abortLastTry(ctx)
 	}
 	k.resolve(ctx)
 	return false, o.Failure

@@ -14,7 +14,7 @@ import (
 )
 
 // A vote is split if several clients have acquired the lock on some nodes, but no client has a quorum. After a split
-// vote, a client asks the nodes again, at most maxSplits times in a row. If the vote is still split after that, tryNow
+// vote, a client asks the nodes again, at most maxSplits times in a row. If the vote is still split after that, a try
 // fails, and a waiting client releases the keys that it has set, even if it has more votes than any other client.
 const maxSplits = 8
 

@@ -8,19 +8,35 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// tryNow acquires the lock, or fails if another client holds it. If several clients try at the same time, they can split
-// the vote, so that none of them has a quorum. Each client then releases the keys that it has set. The client with the
-// most votes tries again at once, and the other clients try again after random delays.
-//
-// If last is true, the call makes no further try, so slow nodes must decide a split vote. tryNow also returns the
-// outcome of its last request.
+// This file contains the tries that no wait follows. If several clients try at the same time, they can split the vote, so that
+// none of them has a quorum. Each client then releases the keys that it has set. The client with the most votes asks again at once,
+// and the other clients ask again after random delays.
+
+// tryNow acquires the lock, or fails if another client holds it. If last is true, the call makes no further try, so slow nodes
+// must decide a split vote. tryNow also returns the outcome of its last request.
 func (c *call) tryNow(ctx context.Context, last bool) (lease.Outcome, *lease.Failure) {
 	start := time.Now() // the time limit of the repetitions includes the first request
 	o, failure := c.acquireOrAbort(ctx, last)
 	if failure == nil {
 		return o, nil
 	}
+	return c.settle(ctx, start, o, failure)
+}
 
+// abortLastTry ends a wait whose last try has failed, and returns nil if the call has acquired the lock after all. If all
+// contenders of a split vote gave up, the lock would stay free. Counted tries are never repeated.
+func (w *waiter) abortLastTry(ctx context.Context) *lease.Failure {
+	failure := w.lease.Abort(ctx, &w.last)
+	if w.last.Votes.Yes == 0 || w.lock.CountsTries() {
+		return failure
+	}
+	w.last, failure = w.settle(ctx, w.Span.since, w.last, failure)
+	return failure
+}
+
+// settle asks again while the vote is split, and returns the results of the last request. The call has begun at start. Its aborted
+// request has had the results o and failure.
+func (c *call) settle(ctx context.Context, start time.Time, o lease.Outcome, failure *lease.Failure) (lease.Outcome, *lease.Failure) {
 	inTime := ctx
 	limit, limited := c.lock.SplitVoteLimit()
 	if limited {
