@@ -32,6 +32,7 @@ var layouts = []layout{
 	{name: "three", servers: []state{healthy, healthy, healthy}},
 	{name: "first-down", servers: []state{down, healthy, healthy}},
 	{name: "last-down", servers: []state{healthy, healthy, down}},
+	{name: "down-behind-retries", servers: []state{healthy, downSlowly, healthy}},
 	{name: "hung", servers: []state{hung, healthy, healthy}},
 	{name: "returns", servers: []state{down, healthy, healthy}, later: map[int]state{0: healthy}},
 	{name: "five-with-two-failed", servers: []state{down, healthy, healthy, hung, healthy}},

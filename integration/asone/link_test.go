@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -16,10 +17,14 @@ import (
 // jitter is the longest random delay of a request. It lets simultaneous requests reach the servers in different orders.
 const jitter = 500 * time.Microsecond
 
+// retryTime is about how long go-redis retries a refused connection.
+const retryTime = 80 * time.Millisecond
+
 // A link connects one process to one server. It is safe for concurrent use.
 type link struct {
 	*pooltest.Faulty
-	trip time.Duration
+	trip    time.Duration
+	retries atomic.Bool // the server is in the state downSlowly
 
 	mu     sync.Mutex
 	random *rand.Rand // guarded by mu
@@ -32,6 +37,12 @@ var (
 
 // Ask implements [pool.Pool].
 func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	if l.retries.Load() {
+		select {
+		case <-time.After(retryTime):
+		case <-ctx.Done():
+		}
+	}
 	l.Faulty.Delay(l.trip/2+l.nextJitter(), l.trip/2)
 	l.Faulty.ClearRequests() // the list would only fill the memory
 	return l.Faulty.Ask(ctx, req)
@@ -49,9 +60,10 @@ func (l *link) nextJitter() time.Duration {
 // follow gives the link the faults that a client sees if its server is in the given state.
 func (l *link) follow(server state) {
 	var refusal error
-	if server == down {
+	if server == down || server == downSlowly {
 		refusal = syscall.ECONNREFUSED
 	}
+	l.retries.Store(server == downSlowly)
 	l.Faulty.Refuse(refusal)
 	l.Faulty.FailListen(refusal)
 	l.Faulty.DropNotifications(server == hung)

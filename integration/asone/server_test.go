@@ -13,11 +13,12 @@ import (
 type state int
 
 const (
-	healthy   state = iota
-	down            // refuses connections
-	hung            // accepts requests, but does not answer
-	full            // rejects requests that need memory
-	restarted       // has just lost its data, so the restart guard rejects new locks
+	healthy    state = iota
+	down             // refuses connections
+	downSlowly       // refuses connections, which the client reports only after its retries
+	hung             // accepts requests, but does not answer
+	full             // rejects requests that need memory
+	restarted        // has just lost its data, so the restart guard rejects new locks
 )
 
 const (
