@@ -46,8 +46,8 @@ func (m *Mutex) Until() time.Time { return m.inner().Until() }
 func (m *Mutex) TryLock() error { return m.TryLockContext(context.Background()) }
 
 // TryLockContext acquires the lock like [Mutex.LockContext], but does not wait for another holder. On several nodes,
-// simultaneous calls can split the vote. Unlike in redsync, they then ask again for up to a tenth of the expiry, so that one of them
-// wins. With [WithGenValueFunc], each call asks only once.
+// simultaneous calls can split the vote. Unlike in redsync, they then ask again, so that one of them wins. With the default
+// expiry, these repetitions end within 800 ms. With [WithGenValueFunc], each call asks only once.
 func (m *Mutex) TryLockContext(ctx context.Context) error {
 	ctx = orBackground(ctx)
 	return m.lockError(ctx, m.inner().TryLock(ctx), 1)

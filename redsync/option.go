@@ -47,7 +47,7 @@ func WithExpiry(expiry time.Duration) Option { return WithRedlatch(redlatch.With
 // WithTries sets how many times Lock tries to acquire the lock before it fails. The default is 32 tries, which take
 // about 5 s with the default delays. If tries is less than 1, Lock always fails. TryLock ignores this option.
 //
-// A single try settles a split vote, as [Mutex.TryLockContext] does.
+// WithTries(1) settles a split vote, as [Mutex.TryLockContext] does.
 //
 // On a hung server, one try waits for the expiry, from 3 to 30 s, and the further tries are brief. Behind another goroutine,
 // Lock can wait that long twice.

@@ -62,7 +62,7 @@ func (s *State) Record(op pool.Op, err error) {
 // acquires, but serves releases. The caller holds mu.
 func (s *State) showsRecovery(served pool.Op) bool {
 	switch {
-	case served == s.op, stopsEverything(s.err):
+	case served == s.op, StopsEverything(s.err):
 		return true
 	case served == pool.Release:
 		return s.acquired // a whole turn has worked, and the program might never repeat the refused operation
@@ -72,8 +72,8 @@ func (s *State) showsRecovery(served pool.Op) bool {
 	return stopsWrites(s.err)
 }
 
-// stopsEverything reports whether a server that fails with err serves no operation.
-func stopsEverything(err error) bool {
+// StopsEverything reports whether a server that fails with err serves no operation.
+func StopsEverything(err error) bool {
 	if errors.As(err, new(*pool.ServerError)) {
 		return RefusedWith(err, "loading", "busy ")
 	}

@@ -84,7 +84,7 @@ func (f *Failure) Worded(word func(*Failure) error) error {
 	return f.worded
 }
 
-// WithoutHolder returns a failure like f, whose reason is Taken, but which does not name the holder.
+// WithoutHolder returns a copy of f that does not name the holder. The reason of f must be Taken.
 func (f *Failure) WithoutHolder() *Failure {
 	bare := &Failure{Reason: Taken, Detail: f.Detail & NeverExpires}
 	if f.Outvoted { // no other node could have changed the result
@@ -117,7 +117,7 @@ func failedOn(ctx context.Context, t *round.Tally, nodes quorum.Set, reason Reas
 		return f
 	}
 	f.Context = Ended(ctx)
-	if t.Silent == 0 || !t.Unreachable() { // a quorum might still have agreed
+	if t.Silent == 0 || !t.LacksQuorum() { // a quorum might still have agreed
 		f.Reason &^= NoQuorum | Hopeless
 	}
 	return f
@@ -146,7 +146,7 @@ func refusals(t *round.Tally, nodes quorum.Set) (all []Refusal) {
 // SilentNodes returns the nodes that had been silent for a node timeout when the context ended the request, or nil if a quorum
 // might still have answered.
 func (o *Outcome) SilentNodes() []Refusal {
-	if !o.Unreachable() {
+	if !o.LacksQuorum() {
 		return nil
 	}
 	return refusals(&o.Tally, o.Silent)

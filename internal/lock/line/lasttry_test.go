@@ -149,3 +149,16 @@ func TestOneOfSimultaneousLastTriesWins(t *testing.T) {
 		})
 	}
 }
+
+// The leftover key keeps the vote split.
+func TestLastTryIsRepeatedOnlyBriefly(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		w.Faulty[2].Refuse(locktest.ErrDown)
+		w.Take(0)
+		w.Faulty[1].Delay(0, time.Millisecond)
+		w.WantErr(w.NewMutex(redlatch.WithMaxWait(time.Microsecond)).Lock(w.Context()), redlatch.ErrTaken)
+		if got := acquiresOn(w, 0); got != 5 {
+			w.Errorf("got %d acquires, want the first try, the last one, and three repetitions", got)
+		}
+	})
+}

@@ -33,7 +33,7 @@ type lockQueue struct {
 
 	failure *lease.Failure // the failure of the latest attempt
 	refused bool           // a quorum of the nodes has answered that attempt
-	takenAt time.Time      // when that failure was a "taken", or a goroutine began to check it since; otherwise zero
+	takenAt time.Time      // the latest refusal, or the start of a later request; zero unless failure is a "taken"
 	values  []string       // the latest unique values that identify the lock: see processQueue.remember
 }
 

@@ -8,9 +8,11 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// This file contains the tries that no wait follows. If several clients try at the same time, they can split the vote, so that
-// none of them has a quorum. Each client then releases the keys that it has set. The client with the most votes asks again at once,
-// and the other clients ask again after random delays.
+// This file contains the tries that no wait follows. After a split vote, each client releases its keys. The client with the most
+// votes asks again at once, and the other clients ask again after random delays.
+
+// maxLastSplits replaces maxSplits for the last try of a wait, because each repetition exceeds the maximum wait.
+const maxLastSplits = 3
 
 // tryNow acquires the lock, or fails if another client holds it. If last is true, the call makes no further try, so slow nodes
 // must decide a split vote. tryNow also returns the outcome of its last request.
@@ -20,7 +22,7 @@ func (c *call) tryNow(ctx context.Context, last bool) (lease.Outcome, *lease.Fai
 	if failure == nil {
 		return o, nil
 	}
-	return c.settle(ctx, start, o, failure)
+	return c.settle(ctx, start, maxSplits, o, failure)
 }
 
 // abortLastTry ends a wait whose last try has failed, and returns nil if the call has acquired the lock after all. If all
@@ -30,13 +32,13 @@ func (w *waiter) abortLastTry(ctx context.Context) *lease.Failure {
 	if w.last.Votes.Yes == 0 || w.lock.CountsTries() {
 		return failure
 	}
-	w.last, failure = w.settle(ctx, w.Span.since, w.last, failure)
+	w.last, failure = w.settle(ctx, w.Span.since, maxLastSplits, w.last, failure)
 	return failure
 }
 
-// settle asks again while the vote is split, and returns the results of the last request. The call has begun at start. Its aborted
-// request has had the results o and failure.
-func (c *call) settle(ctx context.Context, start time.Time, o lease.Outcome, failure *lease.Failure) (lease.Outcome, *lease.Failure) {
+// settle asks again while the vote is split, up to the given number of repetitions, and returns the results of the last request. The
+// call has begun at start. Its aborted request has had the results o and failure.
+func (c *call) settle(ctx context.Context, start time.Time, repetitions int, o lease.Outcome, failure *lease.Failure) (lease.Outcome, *lease.Failure) {
 	inTime := ctx
 	limit, limited := c.lock.SplitVoteLimit()
 	if limited {
@@ -44,12 +46,12 @@ func (c *call) settle(ctx context.Context, start time.Time, o lease.Outcome, fai
 		inTime, cancel = context.WithDeadline(ctx, start.Add(limit))
 		defer cancel()
 	}
-	for splits := 1; splits <= maxSplits; splits++ {
+	for splits := 1; splits <= repetitions; splits++ {
 		delay, isSplit := c.delayAfter(&o, splits)
 		if !isSplit {
 			break
 		}
-		if limited && time.Since(start)+delay+c.timeForRepetition(&o) > limit {
+		if limited && time.Since(start)+delay+2*c.roundTrip(&o) > limit { // with a margin, or the limit could cut a grant short
 			break
 		}
 		if !pause(ctx, c.line.closed, delay) {
@@ -86,15 +88,15 @@ func (c *call) delayAfter(o *lease.Outcome, splits int) (delay time.Duration, is
 	case standing == leads:
 		return 0, true
 	case standing == behind, standing == unknown && !o.Taken():
-		base := max(o.Elapsed, minPoll)
+		base := max(c.roundTrip(o), minPoll)
 		return base + c.lock.Machine.N(base*time.Duration(splits)), true
 	}
 	return 0, false // another client may hold the lock, or too few nodes answer
 }
 
-// timeForRepetition returns how long a further request needs after o, with a margin. The duration of o alone could be that of a
-// wait for a hung node.
-func (c *call) timeForRepetition(o *lease.Outcome) time.Duration {
+// roundTrip returns how long a further request needs after o. The duration of o can include the wait for a failed node. After a delay
+// of that length, the winner could have finished, and the client would repeat the work.
+func (c *call) roundTrip(o *lease.Outcome) time.Duration {
 	_, longest := c.line.nodes.RoundTrips()
-	return 2 * min(o.Elapsed, longest)
+	return min(o.Elapsed, longest)
 }

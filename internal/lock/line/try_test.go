@@ -211,3 +211,19 @@ func TestSplitVoteWithoutTheValuesOfCompetitors(t *testing.T) {
 		w.Must(g.Err)
 	})
 }
+
+// Both processes first wait for the hung node. If the loser paused for as long again, it would find the short job finished.
+func TestLoserOfASplitVoteAsksAgainSoon(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		job := func(context.Context) error { time.Sleep(50 * time.Millisecond); return nil }
+		errs := make(chan error)
+		for near := range 2 {
+			p := w.NewProcess()
+			p.Links[1-near].Delay(time.Millisecond, time.Millisecond)
+			p.Links[2].Delay(time.Hour, 0)
+			go func() { errs <- p.Do(w.Context(), locktest.Name, job, redlatch.WithNoWait()) }()
+		}
+		w.WantErr(<-errs, redlatch.ErrTaken)
+		w.Must(<-errs)
+	})
+}

@@ -158,7 +158,7 @@ func (s *Server) hear(sent time.Time, err error) {
 	if request.Unanswered(err) || errors.Is(err, context.Canceled) {
 		return
 	}
-	s.recordReach(sent, err)
+	s.recordSlowFailure(sent, err)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		s.down = time.Now()
 	}
@@ -184,9 +184,9 @@ func (s *Server) recordProbe(now time.Time) {
 	s.silence.sent = now
 }
 
-// Unavailable is called before req is sent if the quorum can do without the node. If the node is unresponsive, or
-// unreachable for a try, it returns an error that matches [pool.ErrNotSent]. If only a probe can show that the node has recovered, it
-// asks for one.
+// Unavailable is called before req is sent if the quorum can do without the node. It returns an error that matches
+// [pool.ErrNotSent] if the node is unresponsive, or if req is a try and the node fails slowly. If only a probe can show that the node
+// has recovered, it asks for one.
 func (n *Node) Unavailable(ctx context.Context, req *request.Spec) error {
 	n.mu.Lock()
 	now := time.Now()
@@ -197,7 +197,7 @@ func (n *Node) Unavailable(ctx context.Context, req *request.Spec) error {
 	case condition == Unresponsive:
 		reason = message.Errorf("%w: the node is asked again after it has answered a probe", noAnswerFor(now.Sub(state.since)))
 	case req.IsTry():
-		reason = n.Unreachable()
+		reason = n.SlowFailure()
 	}
 	if reason == nil {
 		return nil

@@ -16,14 +16,14 @@ const minRecoveryWait = time.Millisecond
 var errNotAwaited = fmt.Errorf("%w yet", pool.ErrNoAnswer)
 
 // onlyFailingNodesDecide reports whether the vote is split, and a quorum would need a node that is known to fail. Such a node
-// has already been silent for the duration limit, or was skipped as unreachable.
+// has already been silent for the duration limit, or was skipped because it fails slowly.
 func (r *Round) onlyFailingNodesDecide(t *Tally, limit time.Duration) bool {
 	if !t.Contended() || t.Taken() {
 		return false
 	}
 	_, hung := r.nodes.slow(time.Now(), limit)
 	skipped := r.skippedNodes()
-	failing := hung&^t.Votes.Yes | r.nodes.unreachable()&skipped
+	failing := hung&^t.Votes.Yes | r.nodes.failSlowly()&skipped
 	return t.noQuorumWithout(t.Votes.No&^skipped | failing)
 }
 

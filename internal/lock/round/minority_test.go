@@ -62,19 +62,19 @@ func TestTakenLockBesideADeadNode(t *testing.T) {
 	forEachLimitedCall(t, func(w *locktest.World, options []redlatch.Option) {
 		w.Take(0, 1)
 		w.Faulty[1].Delay(0, 60*time.Millisecond)
-		w.Faulty[2].Refuse(errRefused)
+		w.Faulty[2].Refuse(locktest.ErrDown)
 		wantOnly(w, w.NewMutex(options...).Lock(w.Context()), redlatch.ErrTaken)
 	})
 }
 
 func TestOneKeyBesideADeadNodeIsTaken(t *testing.T) {
 	forEachLimitedCall(t, func(w *locktest.World, options []redlatch.Option) {
-		w.Faulty[0].Refuse(errRefused)
+		w.Faulty[0].Refuse(locktest.ErrDown)
 		w.Faulty[1].Delay(0, 60*time.Millisecond)
 		w.Take(2)
 		err := w.NewMutex(options...).Lock(w.Context())
 		wantOnly(w, err, redlatch.ErrTaken)
-		wantText(w, err, "node #0: "+errRefused.Error())
+		wantText(w, err, "node #0: "+locktest.ErrDown.Error())
 
 		var first *redlatch.NodeError
 		if !errors.As(err, &first) || first.Node != 2 {
@@ -86,13 +86,13 @@ func TestOneKeyBesideADeadNodeIsTaken(t *testing.T) {
 
 func TestEndedWaitNamesTheDeadNode(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
-		w.Faulty[0].Refuse(errRefused)
+		w.Faulty[0].Refuse(locktest.ErrDown)
 		w.Take(2)
 		ctx, cancel := context.WithTimeout(w.Context(), time.Second)
 		defer cancel()
 		err := w.NewMutex().Lock(ctx)
 		wantOnly(w, err, redlatch.ErrTaken)
-		w.WantErr(err, context.DeadlineExceeded, errRefused)
+		w.WantErr(err, context.DeadlineExceeded, locktest.ErrDown)
 	})
 }
 
@@ -100,11 +100,11 @@ func TestOneKeyBesideADeadAndAHungNodeIsAnOutage(t *testing.T) {
 	for _, noticedFor := range []time.Duration{0, locktest.NodeTimeout} {
 		forEachLimitedCall(t, func(w *locktest.World, options []redlatch.Option) {
 			silence(w, 1, noticedFor)
-			w.Faulty[2].Refuse(errRefused)
+			w.Faulty[2].Refuse(locktest.ErrDown)
 			w.Take(0)
 			err := w.NewMutex(options...).Lock(w.Context())
 			wantOnly(w, err, redlatch.ErrNoQuorum)
-			w.WantErr(err, pool.ErrNoAnswer, errRefused)
+			w.WantErr(err, pool.ErrNoAnswer, locktest.ErrDown)
 		})
 	}
 }
@@ -115,7 +115,7 @@ func TestSkippedNodeTellsATakenLockFromAnOutage(t *testing.T) {
 		w.Faulty[1].Delay(0, time.Second)
 		w.Must(w.Locker.NewMutex("other").Lock(w.Context()))
 		time.Sleep(locktest.NodeTimeout + 1)
-		w.Faulty[2].Refuse(errRefused)
+		w.Faulty[2].Refuse(locktest.ErrDown)
 		w.Take(0, 1)
 		wantOnly(w, w.NewMutex().TryLock(w.Context()), redlatch.ErrTaken)
 	})
@@ -136,13 +136,25 @@ func TestDeadlineBesideAHungNodeIsNoOutage(t *testing.T) {
 	})
 }
 
+// Only the hung node could complete the quorum of the extension.
+func TestEndedExtensionNeedsTheHungNode(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		w.Take(1)
+		m := w.Lock()
+		w.Faulty[2].Hang()
+		ctx, cancel := context.WithTimeout(w.Context(), time.Second)
+		defer cancel()
+		w.WantErr(m.Extend(ctx), context.DeadlineExceeded, redlatch.ErrNoQuorum)
+	})
+}
+
 // The dead node may have the key that the takeover lacks, and the lock is not another client's.
 func TestTakeoverBesideADeadNodeIsNotTaken(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Take(0)
 		value := w.Lock().Value()
 		synctest.Wait()
-		w.Faulty[2].Refuse(errRefused)
+		w.Faulty[2].Refuse(locktest.ErrDown)
 		_, err := w.Locker.Hold(w.Context(), locktest.Name, redlatch.WithValue(value), redlatch.WithNoWait())
 		wantOnly(w, err, redlatch.ErrNoQuorum)
 	})
@@ -191,8 +203,8 @@ func TestReconnectedNodeDecidesASplitVote(t *testing.T) {
 	}
 }
 
-// failSlowly gives the Locker a client that retries for 100 ms before it reports that node 2 is dead.
-func failSlowly(w *locktest.World) (dead *atomic.Bool) {
+// failSlowly gives the Locker a client that retries for 100 ms before it reports the error err of node 2.
+func failSlowly(w *locktest.World, err error) (dead *atomic.Bool) {
 	dead = new(atomic.Bool)
 	dead.Store(true)
 	retrying := func(ctx context.Context, req pool.Request) (pool.Answer, error) {
@@ -200,7 +212,7 @@ func failSlowly(w *locktest.World) (dead *atomic.Bool) {
 			return w.Faulty[2].Ask(ctx, req)
 		}
 		time.Sleep(100 * time.Millisecond)
-		return pool.Answer{}, pool.NotSent(errRefused)
+		return pool.Answer{}, err
 	}
 	w.Locker = redlatch.New(w.Faulty[0], w.Faulty[1], locktest.BoundedFunc(retrying))
 	w.Must(w.Locker.NewMutex("other").Lock(w.Context()))
@@ -208,24 +220,35 @@ func failSlowly(w *locktest.World) (dead *atomic.Bool) {
 	return dead
 }
 
+// The pools of redsync do not tell that nothing was sent.
 func TestNodeThatFailsSlowlyHoldsUpNoSplitVote(t *testing.T) {
+	loading := &pool.ServerError{Message: "LOADING Redis is loading the dataset in memory"}
+	for _, failure := range []error{pool.NotSent(locktest.ErrDown), locktest.ErrDown, pool.ErrClosed, loading} {
+		locktest.Run(t, 3, func(w *locktest.World) {
+			failSlowly(w, failure)
+			w.Take(0)
+			m := w.NewMutex(locktest.WithTries(1), locktest.WithGenValueFunc(func() (string, error) { return "worker", nil }))
+			var err error
+			w.WantDuration(0, func() { err = m.Lock(w.Context()) })
+			wantOnly(w, err, redlatch.ErrTaken)
+			w.WantErr(err, failure)
+		})
+	}
+}
+
+// The error concerns only the name "other".
+func TestSlowRefusalOfOneLockSkipsNoNode(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
-		failSlowly(w)
+		failSlowly(w, &pool.ServerError{Message: "WRONGTYPE Operation against a key holding the wrong kind of value"}).Store(false)
 		w.Take(0)
-		m := w.NewMutex(locktest.WithTries(1), locktest.WithGenValueFunc(func() (string, error) { return "worker", nil }))
-		g := w.StartLock(m)
-		<-g.Done
-		wantOnly(w, g.Err, redlatch.ErrTaken)
-		if w.WantErr(g.Err, errRefused); g.Took != 0 {
-			w.Errorf("the try took %v, want 0s", g.Took)
-		}
+		w.Lock(locktest.WithTries(1), locktest.WithGenValueFunc(func() (string, error) { return "worker", nil }))
 	})
 }
 
 // The first request skips node 2, and its probe shows that the node works again.
 func TestRestartedNodeDecidesASplitVote(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
-		dead := failSlowly(w)
+		dead := failSlowly(w, pool.NotSent(locktest.ErrDown))
 		dead.Store(false)
 		w.Faulty[1].Delay(0, time.Millisecond)
 		w.Faulty[2].Delay(2*time.Millisecond, 2*time.Millisecond)

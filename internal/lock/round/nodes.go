@@ -42,14 +42,14 @@ func (ns *Nodes) slow(now time.Time, timeout time.Duration) (slow, unresponsive 
 	return slow, unresponsive
 }
 
-// unreachable returns the nodes that [node.Server.Unreachable] reports.
-func (ns *Nodes) unreachable() (unreachable quorum.Set) {
+// failSlowly returns the nodes that have a [node.Server.SlowFailure].
+func (ns *Nodes) failSlowly() (failing quorum.Set) {
 	for i, n := range ns.All {
-		if n.Unreachable() != nil {
-			unreachable = unreachable.With(i)
+		if n.SlowFailure() != nil {
+			failing = failing.With(i)
 		}
 	}
-	return unreachable
+	return failing
 }
 
 // Stalled reports whether the quorum needs a node whose silence is between the two given lengths.
