@@ -162,3 +162,22 @@ func TestLastTryIsRepeatedOnlyBriefly(t *testing.T) {
 		}
 	})
 }
+
+// Each seated goroutine waits for the hung nodes until its call ends, and the next one then begins a new request.
+func TestNewRequestsInAStallRenewNoRefusal(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		w.Take(w.All()...)
+		w.StartLock(w.NewMutex(redlatch.WithMaxWait(time.Second)))
+		w.Faulty[1].Hang()
+		w.Faulty[2].Hang()
+		var calls []*locktest.Waiter
+		for range 100 {
+			calls = append(calls, w.StartLock(w.NewMutex(redlatch.WithMaxWait(time.Second))))
+			time.Sleep(100 * time.Millisecond)
+		}
+		for _, g := range calls {
+			<-g.Done
+			w.WantErr(g.Err, redlatch.ErrNoQuorum)
+		}
+	})
+}

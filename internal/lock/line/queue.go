@@ -195,6 +195,13 @@ func (q *processQueue) recordRequest(m *member) {
 	}
 }
 
+// forgetRefusal records that no quorum has answered m. Otherwise, each request in an outage would renew the latest "taken".
+func (q *processQueue) forgetRefusal(m *member) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	m.queue.takenAt = time.Time{}
+}
+
 // lastFailure returns the latest failure that recordFailure has recorded, or nil if there is none.
 func (q *processQueue) lastFailure(m *member) *lease.Failure {
 	q.mu.Lock()

@@ -132,6 +132,9 @@ func (k *queued) ask(ctx context.Context) *lease.Failure {
 	}
 	k.line.queue.recordRequest(k.member)
 	k.last = k.acceptOrJoin(ctx, notices, entry)
+	if k.last.Ended || k.last.Unreachable() {
+		k.line.queue.forgetRefusal(k.member)
+	}
 	k.record(&k.last)
 	k.line.queue.recordValues(k.member, holderOf(&k.last.Tally), attempt.Value())
 	if k.last.Won {
