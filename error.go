@@ -20,8 +20,8 @@ import (
 // An error can match several of them, and the error of the context. If the context ends while a call waits for another
 // holder, the error also matches ErrTaken. A program that skips its work after ErrTaken should therefore test for the
 // error of the context first. If a needed server has been silent for a node timeout when the context ends, the error
-// names that server, and hooks receive [NodeFailed]. If too few servers answer, the error also matches ErrNoQuorum, or
-// ErrNotReleased for a release.
+// names that server, and hooks receive [NodeFailed]. The error also matches ErrNoQuorum, or ErrNotReleased for a release,
+// unless a quorum has answered an attempt to acquire the lock.
 var (
 	// ErrTaken means that the lock was not acquired because another client holds it, or all permits are taken. While a
 	// minority of the servers fails, another client's key on one of the other servers can suffice. The error then names

@@ -71,8 +71,8 @@ func WithExpiry(expiry time.Duration) Option { return func(m *Mutex) { m.terms.E
 func WithNoWait() Option { return WithMaxWait(0) }
 
 // WithMaxWait limits how long a call waits for the lock. After the duration d, the call makes one last try, and fails with
-// [ErrTaken] if another client still holds the lock. On several servers, that try is repeated up to three times if the
-// vote is split. A call that waits behind another goroutine skips the try if its Locker has just found the lock taken.
+// [ErrTaken] if another client still holds the lock. On several servers, the call can repeat that try after a split vote. It can
+// also skip the try if another goroutine of its Locker has just found the lock taken.
 //
 // By default, a call waits until its context ends. If d is 0, the call does not wait. TryLock ignores the option, and
 // [Locker.Lead] keeps trying while too few servers answer. A mutex of package redsync, the drop-in, still gives up after its 32

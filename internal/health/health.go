@@ -1,4 +1,5 @@
-// Package health decides whether a server counts as failing. Only events, logs and metrics depend on that, never a vote.
+// Package health decides whether a server counts as failing. Only events, logs and metrics depend on a [State], never a
+// vote. [StopsEverything] also decides which servers a try can skip.
 package health
 
 import (

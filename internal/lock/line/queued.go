@@ -132,7 +132,7 @@ func (k *queued) ask(ctx context.Context) *lease.Failure {
 	}
 	k.line.queue.recordRequest(k.member)
 	k.last = k.acceptOrJoin(ctx, notices, entry)
-	if k.last.Ended || k.last.Unreachable() {
+	if k.last.Unreachable() {
 		k.line.queue.forgetRefusal(k.member)
 	}
 	k.record(&k.last)

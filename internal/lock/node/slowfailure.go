@@ -6,9 +6,9 @@ import (
 	"github.com/redlatch/redlatch/internal/health"
 )
 
-// SlowFailure returns the error of the latest request if the server serves no request, and the client has taken long to report
-// that. Otherwise, it returns nil. Clients such as go-redis retry, so a dead or loading server would delay a try almost as a silent
-// one does.
+// SlowFailure returns the error of the latest request if that request has failed slowly, for a reason that concerns the whole
+// server. Otherwise, it returns nil. Clients such as go-redis retry, so a dead or loading server would delay a try almost as a
+// silent one does.
 func (s *Server) SlowFailure() error {
 	if err := s.slowFailure.Load(); err != nil {
 		return *err

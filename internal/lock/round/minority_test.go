@@ -14,6 +14,9 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
+// After a pause of untilAskedAgain, a client still remembers that a node hangs, but sends the next request to it anyway.
+const untilAskedAgain = 1500 * time.Millisecond
+
 // limitedCalls contains the ways in which a call gives up on a taken lock.
 var limitedCalls = map[string][]redlatch.Option{
 	"no wait":      {redlatch.WithNoWait()},
@@ -53,8 +56,15 @@ func wantText(w *locktest.World, err error, part string) {
 // silence makes node i hang, and lets the Locker notice that for the duration d.
 func silence(w *locktest.World, i int, d time.Duration) {
 	w.Faulty[i].Hang()
-	w.Must(w.Locker.NewMutex("other").Lock(w.Context()))
-	time.Sleep(d)
+	askAndIdle(w, d)
+}
+
+// askAndIdle sends a request to each node, and then idles for the duration d. A lock would leave work that sends further probes.
+func askAndIdle(w *locktest.World, d time.Duration) {
+	start := time.Now()
+	_, err := w.Locker.Status(w.Context(), "other")
+	w.Must(err)
+	time.Sleep(d - time.Since(start))
 }
 
 // The dead node and node 0 already rule out a grant, but only node 1 shows that a quorum works.
@@ -124,7 +134,7 @@ func TestSkippedNodeTellsATakenLockFromAnOutage(t *testing.T) {
 // The context ends while the two healthy nodes are about to answer.
 func TestDeadlineBesideAHungNodeIsNoOutage(t *testing.T) {
 	forEachLimitedCall(t, func(w *locktest.World, options []redlatch.Option) {
-		silence(w, 2, 1200*time.Millisecond) // the next request is sent to node 2 again
+		silence(w, 2, untilAskedAgain)
 		w.Faulty[0].Delay(0, 10*time.Millisecond)
 		ctx, cancel := context.WithTimeout(w.Context(), 5*time.Millisecond)
 		defer cancel()
@@ -162,7 +172,7 @@ func TestTakeoverBesideADeadNodeIsNotTaken(t *testing.T) {
 
 // After a short pause, the client skips the hung node. After a longer one, it asks the node, in case a partition has ended.
 func TestHungNodeHoldsUpNoSplitVote(t *testing.T) {
-	for pause, most := range map[time.Duration]time.Duration{locktest.NodeTimeout: 0, 1200 * time.Millisecond: time.Millisecond} {
+	for pause, most := range map[time.Duration]time.Duration{locktest.NodeTimeout: 0, untilAskedAgain: time.Millisecond} {
 		locktest.Run(t, 3, func(w *locktest.World) {
 			silence(w, 2, pause)
 			w.Take(0)
@@ -188,11 +198,10 @@ func TestResumedNodeDecidesASplitVote(t *testing.T) {
 
 // No probe has shown yet that the partition has ended.
 func TestReconnectedNodeDecidesASplitVote(t *testing.T) {
-	for _, pause := range []time.Duration{1200 * time.Millisecond, time.Minute} {
+	for _, pause := range []time.Duration{untilAskedAgain, time.Minute} {
 		locktest.Run(t, 3, func(w *locktest.World) {
 			w.Faulty[2].Delay(time.Hour, 0)
-			w.Must(w.Locker.NewMutex("other").Lock(w.Context()))
-			time.Sleep(pause)
+			askAndIdle(w, pause)
 			for _, faulty := range w.Faulty {
 				faulty.Delay(0, time.Millisecond)
 			}
