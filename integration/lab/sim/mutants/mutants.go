@@ -265,7 +265,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"split votes without a time limit", "a single try of the drop-in keeps asking beyond its time limit",
-		[]edit{{"internal/lock/line/try.go", "SplitVoteLimit()", "SplitVoteLimit()\n\tlimited = false"}}, 5000,
+		[]edit{{"internal/lock/line/try.go", "SplitVoteLimit()", "SplitVoteLimit()\n\tlimited = false"}}, 20000,
 	},
 	{
 		"error of reacquire ignored", "the drop-in's Extend returns nil although it could not acquire an expired lock again",
