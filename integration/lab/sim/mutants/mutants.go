@@ -261,7 +261,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"no retry after split vote", "clients that do not wait fail after a split vote, so that none acquires the lock",
-		[]edit{{"internal/lock/line/try.go", "if o.Ended || o.Verdict != quorum.Lost", "if true"}}, 20000,
+		[]edit{{"internal/lock/line/try.go", "if o.Ended ||", "if true ||"}}, 20000,
 	},
 	{
 		"split votes without a time limit", "a single try of the drop-in keeps asking beyond its time limit",
