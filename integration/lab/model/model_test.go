@@ -35,7 +35,7 @@ func TestScenarios(t *testing.T) {
 
 // Each rule contains the name of the function or script that implements it. This function or script must exist.
 func TestRulesNameTheirCode(t *testing.T) {
-	for _, r := range slices.Concat(protocol[2:], bookingRules[:4], topUpRules) { // the first rules let time pass, so no code implements them
+	for _, r := range slices.Concat(protocol[2:], bookingRules[:4], topUpRules, retainedTopUpRules, breaks, []rule{lengthening}) { // the first rules let time pass, so no code implements them
 		file, function, _ := strings.Cut(r.code, " ")
 		declaration := regexp.MustCompile(`(?m)^func (\(.*\) )?` + function + `\(`)
 		if code := read(t, file); strings.HasSuffix(file, ".go") && !declaration.MatchString(code) {

@@ -64,7 +64,8 @@ type state struct {
 	issuedBefore int8  // the value of lastIssued before the latest tick
 	usedConfigs  uint8 // the configurations that clients have used since the latest tick, one bit for each
 
-	firstUse firstUse // see recurrence
+	firstUse  firstUse // see recurrence
+	breakSent bool     // a tick has passed since break replaced a value: see break.go
 }
 
 // The data type contains the data that one server stores for the lock.
@@ -95,6 +96,7 @@ type node struct {
 	oldKeys [3]int8
 
 	topUps [3]topUp // for each client
+	forced forced
 }
 
 // An answer records how a node replied to a client's latest request. Renewals overlap, so the answer to a renewal stays
@@ -301,10 +303,10 @@ func (s *step) extended() bool {
 }
 
 func (s *step) askToRetain() bool {
-	if !s.Retains || s.client.phase != holding || s.client.delaying {
+	if !s.Retains && !s.detaches() || s.client.phase != holding || s.client.delaying {
 		return false
 	}
-	s.client.phase, s.client.nextUntil = retaining, s.expiry()+minHold-expiry
+	s.client.phase, s.client.nextUntil = retaining, s.retention()
 	s.forgetAnswers()
 	return true
 }
@@ -314,6 +316,8 @@ func (s *step) retained() bool {
 		return false
 	}
 	s.client.phase, s.client.until, s.client.nextUntil = retained, s.client.nextUntil, 0
+	s.client.topUp = noTopUp
+	s.forgetReads()
 	s.forgetAnswers()
 	return true
 }
@@ -380,12 +384,11 @@ func (s *step) confirm() bool {
 // retain keeps the key on the node for the WithMinHold duration. It gives the key a new value, so that a delayed
 // renewal or release from the client no longer matches the key.
 func (s *step) retain() bool {
-	if s.client.phase != retaining && s.client.phase != retained || !s.hasKey() {
+	if s.client.phase != retaining && !s.hasRetained() || !s.hasKey() {
 		return false
 	}
 	s.recordRelease()
-	s.setKey(max(s.client.nextUntil, s.client.until))
-	s.node.retained = !s.RetainsOldValue
+	s.setRetainedKey(max(s.client.nextUntil, s.client.until))
 	s.answer().yes = s.client.phase == retaining
 	return true
 }
@@ -434,7 +437,7 @@ func (s *step) release() bool {
 // handOver reserves the lock for a client that waits. The reservation expires after a tick if the client has not
 // acquired the lock by then.
 func (s *step) handOver() bool {
-	if s.client.phase != asking || s.node.owner == 0 || s.node.owner == marker || s.node.retained || s.clients[s.node.owner-1].phase != ended || !s.confirmRelease() {
+	if s.client.phase != asking || s.node.owner == 0 || s.node.owner == marker || s.node.owner == breaker || s.node.retained || s.clients[s.node.owner-1].phase != ended || !s.confirmRelease() {
 		return false
 	}
 	s.recordRelease()
@@ -482,6 +485,7 @@ func (s *step) tick() bool {
 		n.tick()
 		n.dataAge = min(n.dataAge+1, minHold) // no restart guard is longer than minHold
 		s.tickOldMaster(n)
+		s.tickBreak(n)
 		for c := range n.oldKeys {
 			n.oldKeys[c] = max(0, n.oldKeys[c]-1)
 			n.answers[c].until = max(0, n.answers[c].until-1)
@@ -506,12 +510,18 @@ func (s *step) tick() bool {
 	return true
 }
 
-// expiry returns the time to live of a key and the validity of a lock, in ticks.
-func (w *World) expiry() int8 {
+// expiry returns the time to live of the client's keys and the validity of its lock, in ticks.
+func (s *step) expiry() int8 { return s.expiryOf(s.clientID) }
+
+func (w *World) expiryOf(client int8) int8 {
+	ticks := int8(expiry)
 	if w.Thirds {
-		return expiry + 1
+		ticks++
 	}
-	return expiry
+	if w.ShorterExpiry && client == 2 {
+		ticks--
+	}
+	return ticks
 }
 
 // tick reduces the time to live of the key by a tick.

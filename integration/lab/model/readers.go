@@ -129,7 +129,7 @@ var Readers = []Scenario{
 	{"readers, one node", false, World{Clients: 3, Configurations: one, Faults: withReaders()}, ""},
 	{"readers, one node, late requests", true, World{Clients: 3, Configurations: one, Thirds: true, Faults: withReaders()}, ""},
 	{"readers, one node, the set is evicted", false, World{Clients: 3, Configurations: one, Faults: withReaders(evictReaders)}, ""},
-	{"readers, one node, restart guard", true, World{Clients: 3, Configurations: one, Guards: guards(expiry), OldKeys: true, Faults: withReaders(restart, restartEmpty, promote, promoteReaders)}, ""},
+	{"readers, one node, restart guard", true, World{Clients: 3, Configurations: one, Lengthens: true, Guards: guards(expiry), OldKeys: true, Faults: withReaders(restart, restartEmpty, promote, promoteReaders)}, ""},
 	{"readers, one node, restart guard covers the old master", false, World{Clients: 2, Configurations: one, OldMasterServes: 1, Guards: guards(expiry + 1), RepeatsRelease: true, Faults: withReaders(failover...)}, ""},
 	{"readers, one node, start delay", true, World{Clients: 3, Configurations: one, Delays: delays(expiry), NoLateAcquires: true, Faults: withReaders(loseData, evictMarker)}, ""},
 	{"readers, two nodes", true, World{Clients: 3, Configurations: two, Faults: withReaders()}, ""},

@@ -87,6 +87,12 @@ func (w *World) moves() (moves []move) {
 	if w.TopsUp > 0 {
 		rules = append(rules, topUpRules...)
 	}
+	if w.TopsUp > 0 || w.Lengthens {
+		rules = append(rules, lengthening)
+	}
+	if w.TopsUp > 0 && (w.Retains || w.Detaches) {
+		rules = append(rules, retainedTopUpRules...)
+	}
 	if w.TakesOver {
 		rules = append(rules, passValue)
 	}

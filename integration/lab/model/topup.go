@@ -2,6 +2,7 @@ package model
 
 // A top-up gives the key of a held lock to the nodes that lack it. The holder reads all nodes. If a quorum has its value,
 // the holder sends a guarded SET NX for the rest of the expiry to each node that had no key. The validity does not move.
+// A top-up also lengthens the keys that exist: see lengthen.go. A retained lock is topped up too: see retained.go.
 //
 // A holder can top up at any time and any number of times, which covers every schedule. The request is an acquire, so it
 // can arrive at any later time and repeatedly. With World.NoLateAcquires, it arrives at most once, while its lane waits.
@@ -13,7 +14,7 @@ var topUpRules = []rule{
 	{"{client} begins a top-up", "internal/lock/round/topup.go attempt", (*step).beginTopUp},
 	{"{node} answers the read of {client}", "internal/lock/round/topup.go read", (*step).answerRead},
 	{"{client} sends its top-up to {node}", "internal/lock/round/topup.go set", (*step).sendTopUp},
-	{"{node} receives the top-up of {client}", "pool/scripts/vote.lua", (*step).receiveTopUp},
+	{"{node} receives the top-up of {client}", "pool/scripts/vote.lua", func(s *step) bool { return s.receiveTopUp(heldValue) }},
 	{"{node} has no key, and receives the release of {client}", "pool/scripts/release.lua", (*step).releaseNothing},
 }
 
@@ -35,9 +36,9 @@ const (
 // A topUp is the state of a client's top-ups on one node.
 type topUp struct {
 	found finding
-	// ttl is the shortest time to live of the requests that can still arrive, or 0 without any. A request for the whole
-	// expiry needs no further record, because a late acquire has the same effect.
-	ttl int8
+	// ttl is the shortest time to live of the requests that can still arrive, or 0 without any. A longer request needs no
+	// further record, because a late acquire or a lengthening has the same effect.
+	ttl [valueKinds]int8
 }
 
 // A finding is the answer to the read of a top-up.
@@ -51,24 +52,26 @@ const (
 
 func (s *step) topUp() *topUp { return &s.node.topUps[s.clientID-1] }
 
-// mayTopUp reports whether the lock is held and valid, as far as the client knows.
+// mayTopUp reports whether the lock is valid or retained, as far as the client knows.
 func (s *step) mayTopUp() bool {
-	return s.clientID <= s.TopsUp && (s.client.phase == holding || s.client.phase == passed)
+	phase := s.client.phase
+	return s.clientID <= s.TopsUp && (phase == holding || phase == passed || phase == retained)
 }
 
 func (s *step) beginTopUp() bool {
 	if !s.mayTopUp() || (s.TopsUpOnce && s.client.topUp != noTopUp) {
 		return false
 	}
+	kind := s.currentValue()
 	if s.SkipsRead {
 		for i := range s.nodes {
-			s.nodes[i].topUps[s.clientID-1].send(s.client.until)
+			s.nodes[i].topUps[s.clientID-1].send(kind, s.client.until)
 		}
 		return true
 	}
 	s.forgetReads()
 	s.client.topUp = reading
-	if s.ChecksLoss && !s.quorumOfNodes(func(n *node) bool { return n.owner == s.value() }) {
+	if s.ChecksLoss && !s.quorumOfNodes(func(n *node) bool { return s.matches(n, kind) }) {
 		s.client.topUp = readingLost
 	}
 	return true
@@ -78,7 +81,7 @@ func (s *step) answerRead() bool {
 	switch {
 	case s.client.topUp == noTopUp, !s.mayTopUp(), s.topUp().found != unread:
 		return false
-	case s.hasKey():
+	case s.matches(s.node, s.currentValue()):
 		s.topUp().found = ownKey
 	case s.node.owner == 0:
 		s.topUp().found = noKey
@@ -98,28 +101,29 @@ func (s *step) sendTopUp() bool {
 	if s.client.topUp == readingLost {
 		s.broken = ToppedUpLost
 	}
-	t.send(s.client.until)
+	t.send(s.currentValue(), s.client.until)
 	return true
 }
 
-func (t *topUp) send(ttl int8) {
-	if t.ttl == 0 || ttl < t.ttl {
-		t.ttl = ttl
+func (t *topUp) send(kind valueKind, ttl int8) {
+	if t.ttl[kind] == 0 || ttl < t.ttl[kind] {
+		t.ttl[kind] = ttl
 	}
 }
 
-func (s *step) receiveTopUp() bool {
-	ttl := s.topUp().ttl
+func (s *step) receiveTopUp(kind valueKind) bool {
+	ttl := s.topUp().ttl[kind]
 	if ttl == 0 {
 		return false
 	}
-	guarded := s.node.dataAge < s.Guards[s.clientID-1] && !s.UnguardedTopUp
-	sets := s.node.owner == 0 || (s.TopUpSetsExpiry && s.hasKey())
+	guarded := s.guarded() && !s.UnguardedTopUp
+	joins := s.client.reads && s.shared() && !s.hasEntry()
+	sets := s.node.owner == 0 || joins || (s.TopUpSetsExpiry && s.hasKey())
 	if sets && !guarded {
-		s.setMissingKey(ttl)
+		s.setMissingKey(kind, ttl)
 	}
 	if s.NoLateAcquires { // otherwise the client may have given up on the request while its lock was valid
-		s.topUp().ttl = 0
+		s.topUp().ttl[kind] = 0
 		if s.client.phase == lapsed && !s.TopUpNeverForfeits {
 			s.endLock()
 		}
@@ -127,12 +131,19 @@ func (s *step) receiveTopUp() bool {
 	return true
 }
 
-func (s *step) setMissingKey(ttl int8) {
-	s.setOwnKey(ttl)
+func (s *step) setMissingKey(kind valueKind, ttl int8) {
+	switch {
+	case s.client.reads:
+		s.setEntry(ttl)
+	case kind == retainedValue:
+		s.setRetainedKey(ttl)
+	default:
+		s.setOwnKey(ttl)
+	}
 	if s.clientID == 1 && s.firstUse.callReturned { // the value recurs, so client 2 takes the key for its own
 		s.node.owner = 2
 	}
-	revived := func(n *node) bool { return n.owner == s.value() && n.releasedForGood[n.owner-1] }
+	revived := func(n *node) bool { return s.matches(n, kind) && n.releasedForGood[n.owner-1] }
 	if s.ChecksMinority && s.quorumOfNodes(revived) {
 		s.broken = RevivedOnQuorum
 	}
@@ -149,10 +160,10 @@ func (s *step) releaseNothing() bool {
 	return true
 }
 
-// drainLane is called for the release of a client. Each top-up of that client was ahead in the lane, so it has ended.
+// drainLane is called for the release of a client. Each top-up of the held lock was ahead in the lane, so it has ended.
 func (s *step) drainLane(client int8) {
 	if s.NoLateAcquires && !s.TopUpBesideLane {
-		s.node.topUps[client-1].ttl = 0
+		s.node.topUps[client-1].ttl[heldValue] = 0
 	}
 }
 
@@ -171,31 +182,4 @@ func (s *step) forgetReads() {
 	for i := range s.nodes {
 		s.nodes[i].topUps[s.clientID-1].found = unread
 	}
-}
-
-// TopUps lists the worlds in which holders top up.
-var TopUps = []Scenario{
-	{"top-ups", false, World{Clients: 2, Configurations: three, TopsUp: 2, SkipsRead: true}, ""},
-	{"top-ups, WithMinHold", false, World{Clients: 2, Configurations: three, TopsUp: 1, SkipsRead: true, Retains: true, ChecksRetention: true}, ""},
-	{"top-ups, releases", false, World{Clients: 1, Configurations: three, TopsUp: 1, NoLateAcquires: true, AcquiresInOrder: true, ChecksRelease: true}, ""},
-	{"top-ups, keys vanish at any time", false, World{Clients: 1, Configurations: three, TopsUp: 1, ChecksLoss: true, Faults: []rule{loseData}}, ""},
-	{"top-ups, late extensions, restart guard", true, World{Clients: 2, Configurations: three, TopsUp: 1, SkipsRead: true, ExtendsLate: true, Guards: guards(expiry), Faults: []rule{restartEmpty}}, ""},
-	{"top-ups, late extensions, fencing tokens", true, World{Clients: 2, Configurations: three, TopsUp: 1, SkipsRead: true, ExtendsLate: true, Tokens: 3, NoLateAcquires: true}, ""},
-	{"top-ups, a value recurs", false, World{Clients: 3, Configurations: three, TopsUp: 1, SkipsRead: true, ValueRecurs: true, Faults: recurrence}, ""},
-	{"top-ups, takeover, restart guard", true, World{Clients: 3, Configurations: three, TopsUp: 1, SkipsRead: true, TakesOver: true, Guards: guards(expiry), Faults: []rule{restartEmpty}}, ""},
-	{"top-ups of both holders, takeover", false, World{Clients: 3, Configurations: three, TopsUp: 2, SkipsRead: true, TakesOver: true}, ""},
-	{"one top-up, a successor releases", false, World{Clients: 2, Configurations: three, TopsUp: 1, TopsUpOnce: true, TakesOver: true, NoLateAcquires: true, AcquiresInOrder: true, ChecksLoss: true, ChecksMinority: true}, ""},
-
-	// Limits. The keys of a released lock admit no second holder, but block the lock until they expire. The second limit is
-	// the reason why the real holder tops up only the minority that has not confirmed its acquire or extension.
-	{"A successor releases after the read of a top-up", false, World{Clients: 2, Configurations: three, TopsUp: 1, TakesOver: true, NoLateAcquires: true, AcquiresInOrder: true, ChecksRelease: true}, Revived},
-	{"The release of a successor is under way during two top-ups", false, World{Clients: 2, Configurations: three, TopsUp: 1, TakesOver: true, NoLateAcquires: true, AcquiresInOrder: true, ChecksMinority: true}, RevivedOnQuorum},
-
-	// Deliberate errors.
-	{"a top-up needs no quorum, and keys vanish", false, World{Clients: 1, Configurations: three, TopsUp: 1, ChecksLoss: true, UnconfirmedTopUp: true, Faults: []rule{loseData}}, ToppedUpLost},
-	{"a top-up needs no quorum, and a successor releases", false, World{Clients: 2, Configurations: three, TopsUp: 1, TopsUpOnce: true, TakesOver: true, NoLateAcquires: true, AcquiresInOrder: true, ChecksMinority: true, UnconfirmedTopUp: true}, RevivedOnQuorum},
-	{"a top-up shortens a key that was extended meanwhile", true, World{Clients: 3, Configurations: three, TopsUp: 1, TopsUpOnce: true, TakesOver: true, NoLateAcquires: true, TopUpSetsExpiry: true}, TwoHolders},
-	{"a top-up ignores the restart guard", true, World{Clients: 2, Configurations: three, TopsUp: 1, SkipsRead: true, ExtendsLate: true, UnguardedTopUp: true, Guards: guards(expiry), Faults: []rule{restartEmpty}}, TwoHolders},
-	{"a top-up ends after the validity, and a late extension counts", true, World{Clients: 2, Configurations: three, TopsUp: 1, SkipsRead: true, ExtendsLate: true, Tokens: 3, NoLateAcquires: true, TopUpNeverForfeits: true}, TokenFalls},
-	{"a release overtakes a top-up", false, World{Clients: 1, Configurations: three, TopsUp: 1, NoLateAcquires: true, AcquiresInOrder: true, ChecksRelease: true, TopUpBesideLane: true}, Revived},
 }

@@ -30,14 +30,19 @@ type World struct {
 	TopsUp     int8 // the clients up to this number top up: see topup.go
 	TopsUpOnce bool // each of them reads the nodes only once
 	SkipsRead  bool // they send to all nodes without reading, which allows more events with fewer states
+	Lengthens  bool // all clients lengthen, even without the rest of a top-up: see lengthen.go
 	TakesOver  bool // client 2 uses WithValue: see takeover.go
+	Detaches   bool // client 1 calls Detach first; needs TakesOver, and excludes Retains
 
-	ChecksLoss      bool // a lost lock must get no top-up
-	ChecksMinority  bool // top-ups must not give a released lock a quorum; needs AcquiresInOrder
-	ChecksRelease   bool // the key of a released lock must not return: see checkKeys
-	ChecksRetention bool // the key of a retained lock must not expire early: see checkKeys
-	AcquiresInOrder bool // no acquire arrives after the release, as is certain if the node has answered each copy
-	NoLateAcquires  bool // no copy of an acquire arrives after the client has acquired the lock
+	ShorterExpiry bool // the expiry of client 2 is one tick shorter
+
+	ChecksLoss        bool // a lost lock must get no top-up
+	ChecksMinority    bool // top-ups must not give a released lock a quorum; needs AcquiresInOrder
+	ChecksRelease     bool // the key of a released lock must not return: see checkKeys
+	ChecksRetention   bool // the key of a retained lock must not expire early: see checkKeys
+	ChecksLengthening bool // a lengthening must serve only a valid lock of its sender: see checkLengthening
+	AcquiresInOrder   bool // no acquire arrives after the release, as is certain if the node has answered each copy
+	NoLateAcquires    bool // no copy of an acquire arrives after the client has acquired the lock
 
 	// Setting one of these fields simulates a situation that redlatch assumes never happens.
 	SameValue    bool // all clients use the same value
@@ -81,6 +86,13 @@ type World struct {
 	UnguardedTopUp     bool // the restart guard does not apply to a top-up
 	TopUpNeverForfeits bool // an extension counts although a top-up has ended after the validity
 	TopUpBesideLane    bool // the release of a client does not wait for its top-up
+	TopsUpOldValue     bool // the top-up of a retained lock uses the value from before the release
+
+	LengtheningCreates    bool // a lengthening sets the key if there is none
+	LengtheningShortens   bool // a lengthening also lowers the time to live
+	LengtheningVotes      bool // the answer to a lengthening counts for a renewal
+	LengtheningMovesUntil bool // the answer to a lengthening begins a new validity
+	LengthensRecurring    bool // a client lengthens a value that can recur
 
 	UnguardedJoin   bool // the restart guard does not apply when a reader joins other readers
 	JoinsWithoutSet bool // a reader joins a marker although the set of readers is missing
