@@ -309,9 +309,9 @@ func (m *Mutex) keysToCheck(names []string) (keys []string) {
 // Close does not release the lock of a [Held] or a [Mutex], so release these locks before you call Close. Close does
 // not close the pools.
 //
-// With several servers, a lock that is still held may lack its key on one of them. Close makes one last attempt to set
-// such keys on the servers that answer, and returns no error if that attempt fails. Call Close before a program exits
-// with its lock.
+// With several servers, one of them may have missed a lock that is still held, detached, or kept by [WithMinHold]. Close
+// makes one last attempt to set or lengthen such keys on the servers that answer, and returns no error if that attempt
+// fails. Call Close before a program exits with its lock.
 //
 // Without Close, a release that a slow server has not confirmed is lost when the program ends or closes its pools.
 // Use a context with a timeout, because Close waits for servers that cannot be reached.

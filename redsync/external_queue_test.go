@@ -261,3 +261,16 @@ func TestExternalPoolErrorReplies(t *testing.T) {
 		}
 	}
 }
+
+func TestExternalPoolLengthensItsKey(t *testing.T) {
+	l := newExternalTest(t)
+	lengthens := func(value string) pool.Request { return pool.Request{Op: pool.Check, Value: value, Lengthen: true} }
+	l.want(lengthens("a"), pool.Answer{State: pool.Absent})
+	if _, err := l.node.Ask(t.Context(), pool.Request{Op: pool.Acquire, Name: "lock", Value: "a", Expiry: 50 * time.Second}); err != nil {
+		t.Fatal(err)
+	}
+	l.want(lengthens("b"), pool.Answer{State: pool.Other, TTL: 50 * time.Second})
+	if a := l.ask(lengthens("a")); a.State != pool.Yes || a.TTL <= 50*time.Second {
+		t.Errorf("got %+v, want a time to live of a minute", a)
+	}
+}

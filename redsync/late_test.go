@@ -57,16 +57,17 @@ func TestNativeExtendEndsAtUntil(t *testing.T) {
 	})
 }
 
-func TestLateExtendRestoresNoKey(t *testing.T) {
+// After a late extension, a key returns only when a quorum has confirmed the lock again.
+func TestLateExtendLeavesALostKeyToTheTopUp(t *testing.T) {
 	for _, options := range [][]redsync.Option{{earlyUntil}, {earlyUntil, redsync.WithSetNXOnExtend()}} {
 		inWorld(t, 3, func(w *world) {
 			m := w.lock(options...)
 			time.Sleep(time.Until(m.Until()))
 			w.nodes[0].Clear()
 			w.faulty[0].Delay(time.Millisecond, time.Millisecond) // it answers when the lock is valid again
+			w.wantTrue(m.Extend())
 			for _, want := range []string{"", m.Value()} {
-				w.wantTrue(m.Extend())
-				time.Sleep(time.Second)
+				time.Sleep(80 * time.Millisecond)
 				if got := w.nodes[0].Keys()[name]; got != want {
 					w.Errorf("node 0 has the key %q, want %q", got, want)
 				}

@@ -53,6 +53,32 @@ func TestCheck(t *testing.T) {
 	})
 }
 
+func TestCheckLengthens(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		lengthens := func(value string, least time.Duration) pool.Request {
+			return pool.Request{Op: pool.Check, Name: "k", Value: value, Expiry: least, Lengthen: true}
+		}
+		w.wants(pool.Answer{State: pool.Absent}, lengthens("mine", time.Minute))
+		w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "mine"))
+		w.wants(pool.Answer{State: pool.Other, TTL: 1500 * ms}, lengthens("theirs", time.Minute))
+		for _, shorter := range []time.Duration{time.Second, 0, -time.Second} {
+			w.wants(pool.Answer{State: pool.Yes, TTL: 1500 * ms}, lengthens("mine", shorter))
+		}
+		w.wants(pool.Answer{State: pool.Yes, TTL: 2 * time.Second}, lengthens("mine", 2*time.Second))
+		w.wantsKeys("k = mine, 2s")
+
+		w.Deny("PTTL")
+		w.wants(pool.Answer{State: pool.Yes}, lengthens("mine", 3*time.Second))
+		w.wants(pool.Answer{State: pool.Yes}, lengthens("mine", time.Second))
+		w.Deny("PEXPIRE")
+		w.wants(pool.Answer{State: pool.Yes, TTL: 3 * time.Second}, lengthens("mine", time.Minute))
+		w.Deny()
+
+		w.Set("k", "for ever")
+		w.wants(pool.Answer{State: pool.Yes, TTL: pool.NoExpiry}, lengthens("for ever", time.Second))
+	})
+}
+
 func TestExtend(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		mine, theirs := request(pool.Extend, "mine"), request(pool.Extend, "theirs")

@@ -24,6 +24,9 @@ func (n *Node) serveReader(req pool.Request, now time.Time) (pool.Answer, error)
 	case !reads:
 		return pool.Answer{State: pool.Absent}, nil
 	case req.Op == pool.Check:
+		expires = lengthened(expires, req, now)
+		k.readers[req.Value] = expires
+		n.mark(req.Name, k.readers)
 		return pool.Answer{State: pool.Yes, TTL: key{ends: expires}.left(now)}, nil
 	}
 	k.readers[req.Value] = ends(req, now)

@@ -18,6 +18,7 @@ func Run(t *testing.T, p pool.Pool) {
 	c := conformance{p}
 	t.Run("acquire", c.acquire)
 	t.Run("extend", c.extend)
+	t.Run("lengthen", c.lengthen)
 	t.Run("release", c.release)
 	t.Run("retain", c.retain)
 	t.Run("expiry", c.expiry)
@@ -122,6 +123,20 @@ func (c conformance) extend(t *testing.T) {
 	wantTTL(t, a, 2*expiry)
 	if a.TTL <= expiry {
 		t.Errorf("after an extension to %v, the time to live is %v", 2*expiry, a.TTL)
+	}
+}
+
+// lengthen passes even if the pool ignores the field Lengthen.
+func (c conformance) lengthen(t *testing.T) {
+	name := c.name(t, "mine")
+	c.want(t, pool.Absent, pool.Request{Op: pool.Check, Name: name, Value: "mine", Lengthen: true})
+	c.want(t, pool.Yes, pool.Request{Op: pool.Acquire, Name: name, Value: "mine"})
+	c.want(t, pool.Other, pool.Request{Op: pool.Check, Name: name, Value: "theirs", Lengthen: true, Expiry: 2 * expiry})
+	c.want(t, pool.Yes, pool.Request{Op: pool.Check, Name: name, Value: "mine", Lengthen: true, Expiry: time.Millisecond})
+	a := c.want(t, pool.Yes, pool.Request{Op: pool.Check, Name: name, Value: "mine"})
+	wantTTL(t, a, expiry)
+	if a.TTL <= time.Millisecond {
+		t.Errorf("a Check has shortened the time to live to %v", a.TTL)
 	}
 }
 

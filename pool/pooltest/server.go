@@ -273,6 +273,7 @@ func (s *Server) runWithoutQueue(req pool.Request, args []string) string {
 	req.Name, req.Value = args[0], args[1]
 	if len(args) > 2 {
 		req.Expiry = duration(args[2], time.Millisecond)
+		req.Lengthen = req.Op == pool.Check
 	}
 	if err := req.Validate(); err != nil {
 		return fmt.Sprintf("-ERR %v\r\n", err)

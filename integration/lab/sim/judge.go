@@ -33,7 +33,9 @@ type judge struct {
 	compositeValues map[string]*compositeCall // the latest call that has generated a value or taken it over
 	readers         map[string]*compositeCall // by the owner in their values
 
-	holders map[holder]*holderRecord
+	holders    map[holder]*holderRecord
+	detached   map[string]bool // the values that a release has given to a successor
+	retentions []retention
 
 	granted, extended, failed int
 	bookings                  bookingCounts
@@ -122,7 +124,8 @@ func newJudge(w *world) *judge {
 	return &judge{
 		world: w, tries: make(map[string]*try), killedAt: make(map[string]time.Duration),
 		compositeValues: make(map[string]*compositeCall), readers: make(map[string]*compositeCall),
-		holders: make(map[holder]*holderRecord),
+		detached: make(map[string]bool),
+		holders:  make(map[holder]*holderRecord),
 	}
 }
 
@@ -417,5 +420,8 @@ func (j *judge) checkCalls() {
 	j.checkExclusion(holds)
 	j.checkCancelledBeforeNextHolder(holds)
 	j.checkFences()
+	for _, r := range j.retentions {
+		j.checkRetainedToppedUp(r)
+	}
 	j.checkProgress(holds)
 }

@@ -147,7 +147,11 @@ func (w *world) serve(m *message, now time.Duration) {
 		return
 	}
 	s := w.serverFor(m, now)
+	earlier := len(s.changes)
 	reply, err := s.do(now, m.args)
+	for i := earlier; i < len(s.changes); i++ {
+		s.changes[i].acquired = s.changes[i].value == m.acquires
+	}
 	m.byReplica = s.replica
 	if w.log != nil && s != w.servers[m.node] {
 		w.logEvent(now, nodeName(m.node), "old master: %s: %s", m, result{reply, err})

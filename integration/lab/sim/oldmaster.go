@@ -77,5 +77,5 @@ var errReadOnly = errors.Join(&pool.ServerError{Message: "READONLY You can't wri
 // refusesAsReplica reports whether a replica answers a script with READONLY. All scripts try to write before they
 // report that the client lacks the key. Only a check that finds the key does not write.
 func (s *server) refusesAsReplica(t time.Duration, script string, args []any) bool {
-	return script != "check" || s.find(lockIndex(args[3]), t).value != args[4]
+	return script != "check" || s.find(lockIndex(args[3]), t).value != args[4] || len(args) > 5 // a check that lengthens
 }

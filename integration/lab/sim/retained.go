@@ -52,6 +52,7 @@ func (j *judge) lockRetained(f *function, d time.Duration) {
 	h := history.Hold{Client: c.name, Name: lockNames[f.mutex.lock], Value: f.try.value + "/retained", From: w.now(), To: f.acquired() + d - drift}
 	if h.From < h.To {
 		j.retained = append(j.retained, h)
+		j.retentions = append(j.retentions, retention{f.mutex, h})
 	}
 	for i, s := range w.servers {
 		if s.spec.wrongRate || s.offset != 0 || c.clockChanges() {

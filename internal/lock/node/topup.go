@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A top-up sets the key of a held lock on a server that has missed it. This file decides when each top-up runs, and package
-// round sends the requests.
+// A top-up sets or lengthens the key of a lock on a server that has missed a request. This file decides when each top-up runs,
+// and package round sends the requests.
 //
 // The top-ups of a client wait in one queue. The first one runs alone, as a scout, and the others follow once the scout has
 // found that the server works. A dead server therefore receives about one request a second, however many locks are held.
@@ -41,7 +41,7 @@ const (
 	LastScout                 // the same, but Close cannot wait for a probe, so even a silent server must be asked
 )
 
-// An Attempt tries once to set a missing key. With [Occupied], it also returns the time until the next attempt.
+// An Attempt tries once to set or lengthen a key. With [Occupied], it also returns the time until the next attempt.
 type Attempt func(Role) (Progress, time.Duration)
 
 // A TopUpJob repeats an [Attempt] for one lock on one node. It is safe for concurrent use.

@@ -14,6 +14,9 @@ const (
 	Unlocking                   // the release of a holder, which its call awaits
 )
 
+// Recurs reports whether a later lock might have the value of q.
+func (q *Spec) Recurs() bool { return q.Recurrence != Unique }
+
 // Awaited reports whether q is over only when the client has returned it.
 func (q *Spec) Awaited() bool { return q.Recurrence >= Taking }
 

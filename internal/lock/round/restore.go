@@ -29,8 +29,8 @@ func (c *Claim) restore(ctx context.Context, n *node.Node, q *request.Spec, star
 	return a, err
 }
 
-// repair runs setKey after all earlier commands in the lane of node i, which lacks the key. The node does not count toward
-// the quorum of r, but it can count the next time the lock is extended.
+// repair runs setKey after all earlier commands in the lane of node i, whose key is missing or too short. The node does not count
+// toward the quorum of r, but it can count the next time the lock is extended.
 func (r *Round) repair(i int, setKey func()) {
 	l := &r.claim.Lanes[i]
 	l.mu.Lock()
@@ -82,7 +82,7 @@ func (r *Round) recordMissingKey(i int) bool {
 }
 
 // repairMissingKeys is called when the votes t have decided an extension. If the lock is extended, it sets the key again on
-// the nodes that have lost it. A late extension restores no key.
+// the nodes that have lost it. After a late extension, only a top-up does that.
 func (r *Round) repairMissingKeys(t *Tally) {
 	extended := t.Verdict == quorum.Won && r.claim.Owner.Holds()
 	if !extended {

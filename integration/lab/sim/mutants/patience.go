@@ -31,7 +31,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"impatient Unlock", "Unlock ends after the node timeout",
-		[]edit{{"internal/lock/lease/lease.go", "r.Wait, r.Lingerer", "r.request = r.request.Hardened()\n\tr.Wait, r.Lingerer"}}, 5000,
+		[]edit{{"internal/lock/lease/release.go", "r.Wait, r.Lingerer", "r.request = r.request.Hardened()\n\tr.Wait, r.Lingerer"}}, 5000,
 	},
 	{
 		"skipped node not needed", "a call does not ask an unresponsive node, although the quorum needs it",

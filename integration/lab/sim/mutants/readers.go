@@ -38,6 +38,6 @@ var readerMutants = []mutant{
 	},
 	{
 		"reader revived", "a renewal creates the missing entry of a reader",
-		[]edit{{simulatedReaders, "\tif state == 1 {\n", "\tif state != 0 {\n\t\tstate = 1\n"}}, 2000,
+		[]edit{{simulatedReaders, "\tif state == 1 && (extends || lengthens) {\n", "\tif state != 0 && extends || state == 1 && lengthens {\n\t\tstate = 1\n"}}, 2000,
 	},
 }

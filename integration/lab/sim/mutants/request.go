@@ -16,7 +16,7 @@ var requestMutants = []mutant{
 	},
 	{
 		"Unlock never recurs", "a holder's release of a generated value outlasts its call",
-		[]edit{{"internal/lock/lease/lease.go", "r.Wait, r.Lingerer", "r.request.Recurrence = request.Unique\n\tr.Wait, r.Lingerer"}}, 10000,
+		[]edit{{"internal/lock/lease/release.go", "r.Wait, r.Lingerer", "r.request.Recurrence = request.Unique\n\tr.Wait, r.Lingerer"}}, 10000,
 	},
 	{
 		"leave never recurs", "a failed attempt's release of a generated value is repeated",
