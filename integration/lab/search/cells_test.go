@@ -38,6 +38,7 @@ var blocks = []struct {
 	{everyClient, "stall5 stall12 dead failover", "Lock Lock1s", "generated recurring", ofRequests, 3},
 	{everyClient, "thirddies thirdhangs stall5 dead", "Lock1s TryLock Do", "three", ofRequests, 3},
 	{everyClient, "jitterdeath fardeath pausedeath", "Lock Do", "batch", ofRequests, 3},
+	{"v9 redigo", "farrestart", "Heartbeat MinHold", "shards", ofShards, 2},
 	{everyClient, "none", "Lock1s Do1s", "overload faroverload turns", ofHotLocks, 2},
 	{everyClient, "none", "Lock1s Do1s", "minuteoverload", ofHotLocks, 2},
 	{everyClient, "restart3 failover3", "Do", "hundreds", ofRequests, 3},
@@ -83,6 +84,9 @@ var choices = map[string]string{
 	"fardeath":    "death=6s far=40ms",
 	"pausedeath":  "death=6s stall=1s stallone=yes",
 
+	// The knob shards adds the restart of a near server.
+	"farrestart": "far=40ms",
+
 	"Lock":      "",
 	"Lock1s":    "ctx=deadline",
 	"Lock3s":    "ctx=deadline patience=3s",
@@ -95,6 +99,8 @@ var choices = map[string]string{
 	"Extend4s":  "keepalive=inline every=0.5",
 	"Extend6s":  "keepalive=inline every=0.75",
 	"Extend30s": "keepalive=inline every=0.5",
+	"Heartbeat": "trylock=yes",
+	"MinHold":   "api=Do trylock=yes",
 
 	"quiet":        quiet,
 	"busy":         requesting + " load=0.25 warm=8 holders=3 gets=yes",
@@ -107,6 +113,7 @@ var choices = map[string]string{
 	"traced":       quiet + " traced=yes",
 	"three":        quiet + " servers=3 holders=3",
 	"batch":        "servers=3 batch=40 expiry=30s rtt=2ms pool=4 pause=1s requests=5 lasts=3s",
+	"shards":       "servers=3 shards=100 processes=2 expiry=30s rtt=2ms pool=4 pause=1s requests=5 lasts=3s",
 	"overload":     "names=one processes=4 rtt=2ms hold=50ms load=2 lasts=5s",
 	"faroverload":  farOverload,
 	"turns":        "names=one processes=4 rtt=2ms hold=5ms pause=1ms lasts=1s",

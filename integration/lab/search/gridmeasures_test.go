@@ -22,6 +22,9 @@ var (
 	ofHotLocks = &classes{{secondHolders, finishedRequests, lockErrors, unlockErrors}, {lockWait, longestWait}, costs}
 	ofLeaders  = &classes{{secondHolders, twoLeaders, resignations}, {leaderless}, costs}
 
+	// No call releases a shard, so the remaining keys are not a cost.
+	ofShards = &classes{{secondHolders, lockErrors, extendErrors}, nil, {clientDials, openConnections, allCommands}}
+
 	requestOutcomes = []*measure{secondHolders, locksLost, lockErrors, unlockErrors, getErrors}
 	requestTimes    = []*measure{lockWait, unlockWait, slowestFailure}
 	costs           = []*measure{clientDials, openConnections, allCommands, locksLeft}
@@ -42,6 +45,7 @@ var (
 	finishedRequests = finished.within(margin{1.1, 2})
 
 	lockErrors   = failedCalls("failed Locks", lockCall, .7)
+	extendErrors = failedCalls("failed Extends", extendCall, .7)
 	getErrors    = failedCalls("failed GETs", getCall, 1.5)
 	unlockErrors = &measure{
 		name:   "failed Unlocks",

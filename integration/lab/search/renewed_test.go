@@ -115,6 +115,9 @@ func (q *request) optionsOfDo() []redlatch.Option {
 	} else if q.context == "background" {
 		options = append(options, redlatch.WithMaxWait(q.waitLimit()))
 	}
+	if q.minHold {
+		options = append(options, redlatch.WithMinHold(q.expiry))
+	}
 	if q.driftFactor > 0 {
 		options = append(options, redlatch.WithDriftFactor(q.driftFactor))
 	}
@@ -136,6 +139,9 @@ func keepInLoop(ctx context.Context, q *request, work, lose func()) error {
 	q.running.Go(func() { q.renew(working.Done(), lose) })
 	work()
 	stop()
+	if q.minHold {
+		return nil
+	}
 	if released, err := q.mutex.UnlockContext(context.Background()); !released {
 		return cmp.Or(err, redsync.ErrLockAlreadyExpired)
 	}

@@ -15,6 +15,7 @@ type request struct {
 	end          <-chan struct{} // cuts the work short; nil if the request outlasts the workers
 	renewed      bool            // the request uses the keeper of its process
 	cancelsEarly bool            // the context limits only the wait for the lock
+	minHold      bool            // the keeper leaves the lock taken until an expiry after acquiring it
 
 	visit  *visit
 	cancel context.CancelFunc

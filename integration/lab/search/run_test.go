@@ -144,6 +144,7 @@ func (r *run) startProcesses(lib library) {
 	w := r.newWorker(r.started[0], "p0", r.processes*r.workers)
 	w.startPeak(r.clients[0])
 	w.startBatch()
+	w.startShards()
 }
 
 // await blocks until the run has lasted long enough: see [order].

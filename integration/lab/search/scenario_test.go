@@ -21,6 +21,7 @@ var needs = map[string]string{
 	"far":         "servers",
 	"down":        "servers",
 	"death":       "batch",
+	"shards":      "servers processes trylock",
 	"spread":      "holders",
 	"outage":      "restart",
 	"mixed":       "processes",
