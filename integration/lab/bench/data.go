@@ -26,7 +26,6 @@ func meanings(r report.Results) map[string]meaning {
 		awayHandoffTrips:   {"handoff in round trips, 1 ms away", inRoundTrips},
 		hotLockGap:         {"hot lock: median gap between holds", inRoundTrips},
 		hotLockWork:        {"hot lock: median hold", inNanoseconds},
-		"hung / healthy":   {"time of a call with a hung server / without", asRatio},
 		"held lost":        {fmt.Sprintf("locks lost of %d, 100 ms away", heldLocks), asCount},
 		"several nested":   {"time for 100 names with nested Do", inNanoseconds},
 		"several / nested": {"time for 100 names with DoAll / nested Do", asRatio},
@@ -37,6 +36,11 @@ func meanings(r report.Results) map[string]meaning {
 	}
 	for _, m := range moves {
 		all[m.baseline()] = meaning{m.baseline(), perSecond}
+	}
+	for _, l := range loops {
+		for _, h := range healths {
+			all[l.share(h)] = meaning{l.share(h), asRatio}
+		}
 	}
 	each := func(figure string, numbers []int, format string, u unit) {
 		for _, n := range numbers {

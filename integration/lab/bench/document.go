@@ -18,7 +18,7 @@ func page(rec record) report.Page {
 		Name:         "results",
 		Title:        "Benchmarks",
 		Introduction: "This page compares the speed of redlatch's `Do` and its peers. Other pages compare\n[features](comparison.md) and [faults](parity.md).",
-		Summary:      report.Paragraphs(summaryTable(r), summaryNote, ratiosTable(r), ratiosNote, peakNote(r)+capacityNote(r)+tasksNote(r), threeServers(r)),
+		Summary:      report.Paragraphs(summaryTable(r), summaryNote, ratiosTable(r), ratiosNote, peakNote(r)+capacityNote(r)+tasksNote(r), threeServers(r), failedServer(r)),
 		LossesTitle:  "Where redlatch loses",
 		LossesNote:   fmt.Sprintf("There are %d comparisons. Bold labels name differences in design, not measured causes.\nA loss within the noise does not occur in every run.", len(duels(r))),
 		Losses:       losses(r),
@@ -130,15 +130,43 @@ func threeServers(r report.Results) string {
 			return ""
 		}
 		onOne := d.unit.format(r.Median(key(m.baseline(), ours)))
-		ratio := report.Range(ratios(r, redsync, d), report.Ratio)
-		rows = append(rows, []string{m.title, onOne, d.median(r, ours), d.median(r, redsync), ratio})
+		for _, rival := range m.rivals {
+			title := m.title
+			if rival == failFast {
+				title = "the same, " + shortName(rival)
+			}
+			ratio := report.Range(ratios(r, rival, d), report.Ratio)
+			rows = append(rows, []string{title, onOne, d.median(r, ours), d.median(r, rival), ratio})
+		}
 	}
-	far := farMove.duel()
-	note := fmt.Sprintf("The servers share the clients' cores. In the last row, the single server is 1 ms away, and redlatch's runs on three\n"+
-		"servers reach %s. By default, redsync waits for the distant server. With `WithFailFast`, it reaches %s.",
-		report.Range(r[key(far.figure, ours)], far.unit.format), far.median(r, failFast))
-	return report.Paragraphs("### Three servers", report.Table(rows), note)
+	return report.Paragraphs("### Three servers", report.Table(rows), threeServersNote)
 }
+
+const threeServersNote = "The servers share the clients' cores. In the last two rows, the single server is 1 ms away. By default, redsync waits\n" +
+	"for all servers. With `WithFailFast`, it returns at the quorum, as redlatch does."
+
+// failedServer shows the turns on three servers, of which one is dead or hangs.
+func failedServer(r report.Results) string {
+	rows := [][]string{{"", "redlatch", "redlatch / its healthy rate", "redsync", shortName(failFast)}}
+	for _, l := range loops {
+		for _, h := range healths {
+			d := l.duel(h)
+			if !d.measured(r) {
+				return ""
+			}
+			share := ""
+			if h != healthy {
+				share = report.Ratio(r.Median(key(l.share(h), ours)))
+			}
+			rows = append(rows, []string{d.what, d.median(r, ours), share, d.median(r, redsync), d.median(r, failFast)})
+		}
+	}
+	return report.Paragraphs("### One of three servers fails", report.Table(rows), failedServerNote)
+}
+
+const failedServerNote = "The table counts turns under one lock, 1 ms away. A dead server refuses connections, and a hung server never answers.\n" +
+	"For single tries, 8 processes use `WithNoWait` or redsync's `TryLock`, and hold the lock for 10 ms. The turns of\n" +
+	"one second count, from a second after the failure. A rate of 0 means that no turn ended in that second."
 
 const method = "Most figures are medians of five runs. The [full method](../../integration/lab/bench/method.md) has the settings."
 

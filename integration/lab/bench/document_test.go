@@ -134,15 +134,40 @@ func TestPageShowsThreeServers(t *testing.T) {
 		b.record(m.baseline(), samples{ours: {360}})
 		b.record(m.duel().figure, samples{ours: {240}, redsync: {60}, failFast: {250}})
 	}
-	b.results[key(farMove.duel().figure, ours)] = []float64{240, 50, 245}
 	p := page(record{Results: b.results})
 	got := p.Findings() + report.Table(p.Data)
 	for _, want := range []string{
 		"| free locks, 64 names, local | 360/s | 240/s | 60/s | 4.00 |",
-		"reach 50/s to 245/s.",
-		"With `WithFailFast`, it reaches 250/s.",
+		"| the same, redsync with `WithFailFast` | 360/s | 240/s | 250/s | 0.96 |",
 		"10 ms away | 1 | 0 | 240/s (redlatch) against 250/s (redsync with `WithFailFast`) |",
 		"| only the first of three servers, hot lock, 1 ms away | redlatch on go-redis |  | 1/s | 1 | 360 |",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the page lacks %q:\n%s", want, got)
+		}
+	}
+}
+
+func TestPageShowsAFailedServer(t *testing.T) {
+	b := &bench{results: make(report.Results)}
+	if got := failedServer(b.results); got != "" {
+		t.Errorf("got %q, want nothing without figures", got)
+	}
+	for _, l := range loops {
+		l.record(b, map[health]samples{
+			healthy: {ours: {200}, redsync: {190}, failFast: {195}},
+			dead:    {ours: {190}, redsync: {5}, failFast: {180}},
+			hung:    {ours: {150}, redsync: {0}, failFast: {170}},
+		})
+	}
+	p := page(record{Results: b.results})
+	got := p.Findings() + report.Table(p.Data)
+	for _, want := range []string{
+		"| free lock, three healthy servers | 200/s |  | 190/s | 195/s |",
+		"| hot lock, one dead server | 190/s | 0.95 | 5/s | 180/s |",
+		"| single tries, one hung server | 150/s | 0.75 | 0/s | 170/s |",
+		"| hot lock, one hung server | 1 | 0 | 150/s (redlatch) against 170/s (redsync with `WithFailFast`) |",
+		"| hot lock, one hung server / three healthy servers | redlatch on go-redis |  | ratio | 1 | 0.75 |",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the page lacks %q:\n%s", want, got)

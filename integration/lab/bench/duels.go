@@ -30,6 +30,11 @@ func duels(r report.Results) (all []duel) {
 	for _, m := range moves {
 		all = append(all, m.duel())
 	}
+	for _, l := range loops {
+		for _, h := range healths {
+			all = append(all, l.duel(h))
+		}
+	}
 	return slices.DeleteFunc(all, func(d duel) bool { return !d.measured(r) })
 }
 

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -21,7 +20,6 @@ var (
 		1: latencyDuel("one server, 1 ms away", "away 1", oursOnRedigo, redsyncOnRedigo),
 		3: latencyDuel("three servers, 1 ms away", "away 3", oursOnRedigo, redsyncOnRedigo),
 	}
-	hungDuel = latencyDuel("three servers, one of which hangs", "hung", oursOnRedigo, peer.FailFast.On(peer.Redigo))
 )
 
 func busyDuel(client peer.Client) duel {
@@ -33,7 +31,7 @@ func latencyDuel(what, figure string, own, rival peer.Peer) duel {
 }
 
 func latencyDuels() []duel {
-	all := []duel{singleDuel, awayDuels[1], awayDuels[3], hungDuel}
+	all := []duel{singleDuel, awayDuels[1], awayDuels[3]}
 	for _, client := range clients {
 		all = append(all, busyDuel(client))
 	}
@@ -109,40 +107,6 @@ func away(ctx context.Context, b *bench) error {
 		b.record(d.figure, means(times))
 	}
 	return nil
-}
-
-// hung measures the median time to acquire and release a lock while the last of three servers hangs. For redlatch, it
-// also measures the time while all servers work.
-func hung(ctx context.Context, b *bench) (err error) {
-	p, err := openAll(ctx, peer.Config{Servers: b.addresses(3), Expiry: expiry}, hungDuel.all())
-	if err != nil {
-		return err
-	}
-	median := func(name peer.Peer, calls int) (float64, error) {
-		times, err := process.Call[[]time.Duration](p, "Pairs", worker.Pairs{Peer: name, Number: calls})
-		if err != nil {
-			return 0, fmt.Errorf("%s: %w", name, err)
-		}
-		return float64(report.Quantile(times, 0.5)), nil
-	}
-	healthy, err := median(hungDuel.ours, 1000)
-	if err != nil {
-		return err
-	}
-	last := b.servers[2]
-	if err := last.Pause(); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, last.Unpause()) }()
-	own, err := median(hungDuel.ours, 1000)
-	if err != nil {
-		return err
-	}
-	// redsync goes last and makes fewer calls, because each of its calls opens connections to the server that hangs.
-	rival, err := median(hungDuel.peers[0], 200)
-	b.record(hungDuel.figure, samples{hungDuel.ours: {own}, hungDuel.peers[0]: {rival}})
-	b.results.Add("hung / healthy", own/healthy)
-	return err
 }
 
 // The function busy measures locking on a heavily loaded server. The clients and the server run on different CPU cores,

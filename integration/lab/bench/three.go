@@ -23,13 +23,12 @@ var (
 	allNear = [3]time.Duration{time.Millisecond, time.Millisecond, time.Millisecond}
 	oneFar  = [3]time.Duration{time.Millisecond, time.Millisecond, 10 * time.Millisecond}
 
-	farMove = move{title: "hot lock, 1, 1 and 10 ms away", roundTrips: oneFar, rates: hotRates, rivals: []peer.Peer{redsync, failFast}}
-	moves   = []move{
+	moves = []move{
 		{title: "free lock, 1 name, local", rates: oneGoroutine.rates, rivals: []peer.Peer{redsync}, cause: preparesRenewal},
 		{title: "free locks, 64 names, local", rates: names64.rates, rivals: []peer.Peer{redsync}, cause: preparesRenewal},
 		{title: "free lock, 1 name, 1 ms away", roundTrips: allNear, rates: oneGoroutine.rates, rivals: []peer.Peer{redsync}, cause: preparesRenewal},
 		{title: "hot lock, 1 ms away", roundTrips: allNear, rates: hotRates, rivals: []peer.Peer{redsync}},
-		farMove,
+		{title: "hot lock, 1, 1 and 10 ms away", roundTrips: oneFar, rates: hotRates, rivals: []peer.Peer{redsync, failFast}},
 	}
 )
 

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"os"
 	"testing"
 	"time"
@@ -83,6 +84,36 @@ func TestLoopOutlastsAWaiterThatHangs(t *testing.T) {
 	err := w.Loop(LoopArgs{Peer: name, Hold: time.Millisecond, End: soak.Clock() + 500*time.Millisecond}, &holds)
 	if err != nil || len(holds) != 1 || holds[0].Ended-holds[0].Began < time.Millisecond {
 		t.Errorf("got %v, %v, want one hold of 1 ms or more", holds, err)
+	}
+}
+
+func TestLoopAbandonsAReleaseThatHangs(t *testing.T) {
+	w := &Worker{peers: map[peer.Peer]peer.Do{ours: func(ctx context.Context, _ string, work func(context.Context) error) error {
+		err := work(ctx)
+		<-t.Context().Done()
+		return err
+	}}}
+	var holds []Span
+	err := w.Loop(LoopArgs{Peer: ours, End: soak.Clock() + 500*time.Millisecond, Abandon: true}, &holds)
+	if err != nil || len(holds) != 1 {
+		t.Errorf("got %v, %v, want one hold", holds, err)
+	}
+}
+
+func TestLoopIgnoresOnlyRefusedTries(t *testing.T) {
+	errRefused, errRelease := errors.New("refused"), errors.New("the release failed")
+	for noWait, want := range map[bool]error{false: errRefused, true: errRelease} {
+		calls := 0
+		w := &Worker{config: peer.Config{NoWait: noWait}}
+		w.peers = map[peer.Peer]peer.Do{ours: func(ctx context.Context, _ string, work func(context.Context) error) error {
+			if calls++; calls == 1 {
+				return errRefused
+			}
+			return errors.Join(work(ctx), errRelease)
+		}}
+		if err := w.Loop(LoopArgs{Peer: ours, End: soak.Clock() + time.Minute}, new([]Span)); !errors.Is(err, want) {
+			t.Errorf("NoWait %t: got %v, want %v", noWait, err, want)
+		}
 	}
 }
 

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// Do acquires the lock with the given name, calls fn, and releases the lock. It waits for the lock until ctx ends. A Do
-// is safe for concurrent use.
+// Do acquires the lock with the given name, calls fn, and releases the lock. It waits for the lock until ctx ends, unless
+// [Config.NoWait] is set. A Do is safe for concurrent use.
 type Do func(ctx context.Context, name string, fn func(context.Context) error) error
 
 // A Peer is a lock library combined with a Redis client library.
@@ -79,6 +79,7 @@ type Config struct {
 
 	Permits  int  // only for redlatch; 0 means a plain lock
 	Validity bool // makes [Until] work with redsync and the drop-in, at the cost of an allocation in each call
+	NoWait   bool // each call of redlatch, redsync or the drop-in makes a single try
 
 	Cluster        bool   // the servers belong to one Redis Cluster; go-redis v8 needs at least two of them
 	Master         string // if it is not empty, the server is a Sentinel that monitors a master with this name

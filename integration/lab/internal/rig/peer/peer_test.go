@@ -55,6 +55,24 @@ func TestDo(t *testing.T) {
 	}
 }
 
+func TestNoWait(t *testing.T) {
+	for _, library := range []Library{Default, DropIn, Redsync, FailFast} {
+		do, err := new(Clients).Open(Config{Peer: library.On(GoRedis), Servers: []string{miniredis.RunT(t).Addr()}, Expiry: time.Hour, NoWait: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = do(t.Context(), "name", func(ctx context.Context) error {
+			if do(ctx, "name", func(context.Context) error { return nil }) == nil {
+				t.Errorf("%s: got nil for a lock that is taken, want an error", library)
+			}
+			return nil
+		})
+		if err != nil {
+			t.Errorf("%s: %v", library, err)
+		}
+	}
+}
+
 func TestPeersShareAClient(t *testing.T) {
 	servers := []string{miniredis.RunT(t).Addr()}
 	var clients Clients

@@ -36,6 +36,9 @@ func newLocker(c Config, sources []source) *redlatch.Locker {
 	if c.Permits > 1 {
 		options = append(options, redlatch.WithPermits(c.Permits))
 	}
+	if c.NoWait {
+		options = append(options, redlatch.WithNoWait())
+	}
 	if sources[0].native == nil {
 		return newDropIn(sources).Redlatch().With(options...)
 	}

@@ -19,6 +19,7 @@ const tries = 1_000_000
 // A mutex belongs to redsync or to the drop-in.
 type mutex interface {
 	LockContext(context.Context) error
+	TryLockContext(context.Context) error
 	Extend() (bool, error)
 	Unlock() (bool, error)
 	Until() time.Time
@@ -52,9 +53,13 @@ func newDropIn(sources []source) *dropin.Redsync {
 // withMutex returns a Do that uses a new mutex for each call.
 func withMutex(c Config, newMutex func(name string) mutex) Do {
 	extends := c.Peer.Library() == Extending || c.Peer.Library() == Restoring
+	lock := mutex.LockContext
+	if c.NoWait {
+		lock = mutex.TryLockContext
+	}
 	return func(ctx context.Context, name string, fn func(context.Context) error) error {
 		m := newMutex(name)
-		if err := m.LockContext(ctx); err != nil {
+		if err := lock(m, ctx); err != nil {
 			return err
 		}
 		if extends {
