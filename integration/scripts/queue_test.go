@@ -225,6 +225,22 @@ func TestReleaseLeavesTheQueue(t *testing.T) {
 	})
 }
 
+// Another process has waited with the value, and has acquired the lock on other servers.
+func TestReleaseByValueLeavesTheQueue(t *testing.T) {
+	for name, release := range map[string]pool.Request{"handover": handOver("b", ""), "retain": retains("b", time.Minute)} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(w *world) {
+				w.listen("in")
+				w.wants(acquired, waits("holder", ""))
+				w.join(waits("a b", "in"), waits("b", "in"), waits("bb", "in"))
+				release.Again, release.Inbox, release.RetainUntil = true, "another", time.Now().Add(time.Minute)
+				w.wants(pool.Answer{State: pool.Other}, release)
+				w.wantsKeys("k = holder, 1.499997s", queueKey+` = "in a b" 946684800000000, "in bb" 946684800000002, 1m29.699999s`)
+			})
+		})
+	}
+}
+
 // Versions of miniredis before 2.23.1 raise an error if a script counts subscribers. The client keeps listening.
 func TestSubscribersCannotBeCounted(t *testing.T) {
 	const old = `local real = redis

@@ -193,6 +193,9 @@ func randomRequest(random *rand.Rand) pool.Request {
 	}
 	req.Inbox, req.Listens = "inbox", client%5 != 0
 	req.Again, req.HandOver, req.Explain = true, random.IntN(4) > 0, true
+	if op == pool.Release && random.IntN(4) == 0 {
+		req.Inbox = "elsewhere"
+	}
 	if op == pool.Check {
 		req.Lengthen, req.Expiry = random.IntN(3) > 0, time.Duration(1+random.IntN(2))*time.Second
 	}

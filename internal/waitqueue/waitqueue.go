@@ -107,9 +107,23 @@ func (q *Queue) Leave(req pool.Request) bool {
 	return q.First() != first
 }
 
+// Withdraw is like Leave for a Release. If the client is not in the queue, another process may have waited with its value.
+func (q *Queue) Withdraw(req pool.Request) bool {
+	if q.index(req.Inbox+" "+req.Value) >= 0 || q.index(" "+req.Value) >= 0 {
+		return q.Leave(req)
+	}
+	first := q.First()
+	for _, e := range (*q)[:min(len(*q), reach)] {
+		if e.Value == req.Value {
+			q.remove(e.Stored())
+		}
+	}
+	return q.First() != first
+}
+
 // Quit removes a client that stops waiting. If this client was first, Quit notifies the next one.
 func (q *Queue) Quit(s Server, req pool.Request) {
-	if q.Leave(req) && len(*q) > 0 && !(*q)[0].polls() {
+	if q.Withdraw(req) && len(*q) > 0 && !(*q)[0].polls() {
 		s.Publish((*q)[0].Inbox, (*q)[0].Value)
 	}
 }

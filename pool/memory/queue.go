@@ -89,7 +89,7 @@ func (n *Node) retain(req pool.Request, k key, now time.Time) pool.Answer {
 		a = pool.Answer{State: pool.Other}
 	}
 	n.inQueue(req.Name, now, func(q *waitqueue.Queue, s waitqueue.Server) {
-		if req.Again && q.Leave(req) || shortened {
+		if req.Again && q.Withdraw(req) || shortened {
 			q.Notify(s)
 		}
 	})

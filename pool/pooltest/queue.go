@@ -98,7 +98,7 @@ func (s *Server) handOver(keys int, args []string) string {
 	q, server := s.queue(args[1])
 	switch {
 	case req.Again && a.State == pool.Yes:
-		q.Leave(req)
+		q.Withdraw(req)
 	case req.Again:
 		q.Quit(server, req)
 	}
@@ -123,7 +123,7 @@ func (s *Server) retain(keys int, args []string) string {
 		return fmt.Sprintf("-ERR %q\r\n", err)
 	}
 	q, server := s.queue(args[keys-1])
-	notify := len(own) > 3 && q.Leave(pool.Request{Inbox: own[3], Value: value})
+	notify := len(own) > 3 && q.Withdraw(pool.Request{Inbox: own[3], Value: value})
 	state := s.ask(pool.Request{Op: pool.Check, Name: name, Value: own[1]}).State
 	if ttl := s.ask(pool.Request{Op: pool.Check, Name: name, Value: value}).TTL; s.ask(release).State == pool.Yes {
 		state = s.ask(retained).State

@@ -28,6 +28,10 @@ local function polls(member)
 	return string.sub(member, 1, 1) == ' '
 end
 
+local function valueOf(member)
+	return string.match(member, '^%S* (.*)$')
+end
+
 -- notify sends a message to a member that listens. It returns the number of receivers, or nil if the user may not publish.
 local function notify(member)
 	local heard = redis.pcall('PUBLISH', string.match(member, '^(%S*) (.*)$'))
@@ -41,7 +45,13 @@ if string.find(ARGV[2], 'leave') then
 		cancelBooking(KEYS[3], ARGV[3] .. ' ' .. ARGV[1])
 	end
 	local was = redis.pcall('ZRANGE', queue, 0, 0)[1]
-	redis.pcall('ZREM', queue, ARGV[3] .. ' ' .. ARGV[1], ' ' .. ARGV[1])
+	if redis.pcall('ZREM', queue, ARGV[3] .. ' ' .. ARGV[1], ' ' .. ARGV[1]) == 0 and was then
+		for _, member in ipairs(redis.pcall('ZRANGE', queue, 0, 15)) do -- another process may have waited with the value
+			if valueOf(member) == ARGV[1] then
+				redis.pcall('ZREM', queue, member)
+			end
+		end
+	end
 	local is = redis.pcall('ZRANGE', queue, 0, 0)[1]
 	if is and is ~= was and owner ~= ARGV[1] and not polls(is) then
 		notify(is)
@@ -49,10 +59,6 @@ if string.find(ARGV[2], 'leave') then
 end
 if owner ~= ARGV[1] then
 	return replica(owner) or owner and 0 or -1
-end
-
-local function valueOf(member)
-	return string.match(member, '^%S* (.*)$')
 end
 
 local function reserve(member)

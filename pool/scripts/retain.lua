@@ -24,7 +24,13 @@ end
 local owner, notify = redis.call('GET', KEYS[1]), false
 if KEYS[2] and ARGV[4] then
 	local first = at(0)
-	redis.pcall('ZREM', KEYS[2], ARGV[4] .. ' ' .. ARGV[1], ' ' .. ARGV[1])
+	if redis.pcall('ZREM', KEYS[2], ARGV[4] .. ' ' .. ARGV[1], ' ' .. ARGV[1]) == 0 and first then
+		for _, member in ipairs(redis.pcall('ZRANGE', KEYS[2], 0, 15)) do -- another process may have waited with the value
+			if string.match(member, '^%S* (.*)$') == ARGV[1] then
+				redis.pcall('ZREM', KEYS[2], member)
+			end
+		end
+	end
 	notify = at(0) ~= first
 end
 if owner == ARGV[1] then

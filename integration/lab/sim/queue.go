@@ -89,7 +89,7 @@ func (s *server) handOver(t time.Duration, args []any) int64 {
 	k, q := s.find(lock, t), s.queue(lock, t)
 	switch {
 	case req.Again && k.value == req.Value:
-		q.Leave(req)
+		q.Withdraw(req)
 	case req.Again:
 		q.Quit(s.around(t), req)
 	}
@@ -130,7 +130,7 @@ func (s *server) retain(t time.Duration, args []any) int64 {
 	own := args[3+keys:]
 	value, newValue, ms := own[0].(string), own[1].(string), own[2].(int64)
 	k, q := s.find(lock, t), s.queue(lock, t)
-	notify := keys > 1 && len(own) > 3 && q.Leave(pool.Request{Inbox: own[3].(string), Value: value})
+	notify := keys > 1 && len(own) > 3 && q.Withdraw(pool.Request{Inbox: own[3].(string), Value: value})
 	if k.value == value {
 		notify = notify || k.expires-s.milliseconds(t) > ms
 		s.recordRelease(k, t)

@@ -54,9 +54,15 @@ func (k *Lock) New(permit int) (*Lease, *Failure) {
 // Inherit returns a lease that another client has acquired. It counts as held, with an unknown validity.
 func (k *Lock) Inherit(value string) *Lease {
 	l := k.lease(value, k.Nodes.NewLanes(false))
-	l.inherited = true
+	l.inherit()
 	l.stage = held
 	return l
+}
+
+// inherit records that another client has chosen the value of l.
+func (l *Lease) inherit() {
+	l.inherited = true
+	l.claim.Inherit()
 }
 
 // Follow makes the requests of the next lease wait for those of l, so that they do not overtake its release. A recurring

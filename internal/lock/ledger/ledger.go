@@ -41,6 +41,10 @@ const (
 // New returns the ledger of a value that no node has seen.
 func New() Ledger { return Ledger{key: absent} }
 
+// OfWinner returns the ledger of a value with which another client has acquired the lock on several nodes. A node that has refused
+// that client still has the value in its wait queue.
+func OfWinner() Ledger { return Ledger{key: inherited, entry: true} }
+
 // OfStray returns the ledger of an attempt of an acquire that another attempt has overtaken. The flag tells whether both attempts
 // have created the key.
 func OfStray(anew bool) Ledger {

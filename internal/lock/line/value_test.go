@@ -290,3 +290,40 @@ func answerNextRelease(w *locktest.World, link *pooltest.Faulty) {
 		}
 	}
 }
+
+// A client wins the votes of nodes 1 and 2, and stays in the queue of node 0. Another process releases its lock.
+func TestReleaseByValueLeavesTheQueues(t *testing.T) {
+	do := func(options ...redlatch.Option) func(*redlatch.Locker, string) error {
+		return func(l *redlatch.Locker, value string) error {
+			return l.With(options...).Do(context.Background(), locktest.Name, func(context.Context) error { return nil }, redlatch.WithValue(value))
+		}
+	}
+	for name, release := range map[string]func(*redlatch.Locker, string) error{
+		"Unlock": func(l *redlatch.Locker, value string) error {
+			return l.NewMutex(locktest.Name, redlatch.WithValue(value)).Unlock(context.Background())
+		},
+		"Do":           do(),
+		"new owner":    do(redlatch.WithOwner("next")),
+		"minimum hold": do(redlatch.WithMinHold(time.Second)),
+	} {
+		t.Run(name, func(t *testing.T) {
+			locktest.Run(t, 3, func(w *locktest.World) {
+				w.Take(0)
+				first, p := w.Lock(), w.NewProcess()
+				g := w.StartLock(p.NewMutex(locktest.Name))
+				w.Must(first.Unlock(w.Context()))
+				<-g.Done
+				synctest.Wait()
+				if got := w.Nodes[0].Queues()[locktest.Name]; len(got) != 1 {
+					w.Fatalf("node 0 has the queue %q, want the winner", got)
+				}
+				w.Must(release(w.Locker, g.Value()))
+				synctest.Wait()
+				if got := w.Nodes[0].Queues(); len(got) > 0 {
+					w.Errorf("node 0 has the queues %q, want none", got)
+				}
+				w.Shutdown(p)
+			})
+		})
+	}
+}

@@ -74,6 +74,16 @@ func (c *Claim) open() {
 	}
 }
 
+// Inherit records that another client has acquired the lock with the value of c. No request may be under way.
+func (c *Claim) Inherit() {
+	if len(c.Lanes) <= 1 { // a single node removes a client from its queue when it grants the lock
+		return
+	}
+	for i := range c.Lanes {
+		*c.at(i) = ledger.OfWinner()
+	}
+}
+
 // Booked records that the only node has granted the booking of the acquire q, and returns that grant as an answer to q.
 func (ns *Nodes) Booked(c *Claim, q *request.Spec) Tally {
 	a := pool.Answer{State: pool.Yes, Place: pool.Joined, Owner: c.Value}
