@@ -34,6 +34,7 @@ var layouts = []layout{
 	{name: "last-down", servers: []state{healthy, healthy, down}},
 	{name: "down-behind-retries", servers: []state{healthy, downSlowly, healthy}},
 	{name: "hung", servers: []state{hung, healthy, healthy}},
+	{name: "distant", servers: []state{healthy, healthy, healthy}, extraTrips: map[int]time.Duration{0: 28 * time.Millisecond}},
 	{name: "returns", servers: []state{down, healthy, healthy}, later: map[int]state{0: healthy}},
 	{name: "five-with-two-failed", servers: []state{down, healthy, healthy, hung, healthy}},
 	{name: "full", servers: []state{full, healthy, healthy}},

@@ -238,6 +238,7 @@ func TestSimulatedQueueAnswersLikeTheScripts(t *testing.T) {
 				req.PollsWithin, req.ReportNext = time.Duration(random.IntN(2))*200*ms, true
 				req.Waited = waited[random.IntN(len(waited))] + time.Duration(step)*us // no two scores are equal
 				req.Listens = req.Listens && random.IntN(4) > 0
+				req.Defers = step%2 == 0
 				if random.IntN(3) == 0 {
 					req = handOver(holder, "")
 					req.RollCall = random.IntN(8) == 0

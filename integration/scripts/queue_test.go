@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -142,6 +143,32 @@ func handOver(value, next string) pool.Request {
 	req := request(pool.Release, value)
 	req.HandOver, req.Next = true, next
 	return req
+}
+
+func TestNewcomerDefersToTheFirstClient(t *testing.T) {
+	newcomer := waits("new", "in")
+	newcomer.Defers = true
+	for name, test := range map[string]struct {
+		first pool.Request
+		want  pool.Answer
+	}{
+		"listens":             {waits("first", "in"), pool.Answer{State: pool.Other, TTL: pool.Reservation, Owner: "first", Place: pool.Joined}},
+		"polls":               {waits("first", ""), acquired},
+		"has stopped":         {waits("first", "gone"), acquired},
+		"is the client again": {waits("new", "in"), acquired},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(w *world) {
+				in, gone := w.listen("in"), w.listen("gone")
+				w.wants(acquired, waits("holder", ""))
+				w.join(test.first)
+				gone.leave()
+				w.wants(pool.Answer{State: pool.Yes}, request(pool.Release, "holder"))
+				w.wants(test.want, newcomer)
+				in.wants(strings.Fields(test.want.Owner)...)
+			})
+		})
+	}
 }
 
 func TestReleaseHandsTheLockOver(t *testing.T) {

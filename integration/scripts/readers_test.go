@@ -196,6 +196,7 @@ func randomRequest(random *rand.Rand) pool.Request {
 	if op == pool.Release && random.IntN(4) == 0 {
 		req.Inbox = "elsewhere"
 	}
+	req.Defers = random.IntN(2) == 0
 	if op == pool.Check {
 		req.Lengthen, req.Expiry = random.IntN(3) > 0, time.Duration(1+random.IntN(2))*time.Second
 	}

@@ -59,6 +59,7 @@ func Flags(req *pool.Request, flags string) {
 	has := func(word string) bool { return strings.Contains(flags, word) }
 	req.Listens, req.ReportNext, req.Again = has("listens"), has("next"), has("again") || has("leave")
 	req.HandOver, req.RollCall = has("hand"), has("call")
+	req.Defers = has("defer")
 	if m := within.FindStringSubmatch(flags); m != nil {
 		ms, _ := strconv.ParseInt(m[1], 10, 32)
 		req.PollsWithin = time.Duration(ms) * time.Millisecond
@@ -126,6 +127,19 @@ func (q *Queue) Quit(s Server, req pool.Request) {
 	if q.Withdraw(req) && len(*q) > 0 && !(*q)[0].polls() {
 		s.Publish((*q)[0].Inbox, (*q)[0].Value)
 	}
+}
+
+// Defer is called for an Acquire with Wait that has found the lock free. It returns the value of the client that receives a
+// reservation instead, or "".
+func (q *Queue) Defer(s Server, req pool.Request) string {
+	if !req.Defers || len(*q) == 0 {
+		return ""
+	}
+	first := (*q)[0]
+	if first.polls() || first.Value == req.Value || !q.take(s, first) {
+		return ""
+	}
+	return first.Value
 }
 
 // Join adds the client of an Acquire that has found the lock taken. It returns the fields Place and NotSubscribed of the

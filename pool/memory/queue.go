@@ -74,6 +74,17 @@ func (n *Node) handOver(req pool.Request, now time.Time) (handed bool) {
 	return handed
 }
 
+// deferToFirst reserves a free lock for the first waiting client if req asks for that, and returns the results of find. The
+// caller holds mu.
+func (n *Node) deferToFirst(req pool.Request, now time.Time) (key, bool) {
+	n.inQueue(req.Name, now, func(q *waitqueue.Queue, s waitqueue.Server) {
+		if first := q.Defer(s, req); first != "" {
+			n.set(req.Name, first, now.Add(pool.Reservation))
+		}
+	})
+	return n.find(req.Name, now)
+}
+
 // retain handles a Release that has RetainAs set, which keeps the key instead of deleting it. The
 // caller holds mu.
 func (n *Node) retain(req pool.Request, k key, now time.Time) pool.Answer {

@@ -15,7 +15,8 @@
 --          longer time, by which handover.lua recognizes it, so this script never shortens that time.
 -- ARGV[6]  any of these words: 'queue' if KEYS[2] is the wait queue; 'listens' if the client listens to
 --          its inbox; 'test' to publish an empty message there; 'again' if it may be in the queue
---          already; 'next' to report the next client in the queue; 'within' and a number of
+--          already; 'defer' to hand a free lock to the first client in the queue, if that client listens;
+--          'next' to report the next client in the queue; 'within' and a number of
 --          milliseconds to announce the next poll, if the client is first; 'own' to acquire the lock only
 --          if the key holds the client's value, and otherwise to change nothing; 'book' and three numbers
 --          to book the lock if the client is first: the number of this request, the booking's time to live,
@@ -50,6 +51,19 @@ end
 -- at returns the member at an index of the queue, from 0, or nil.
 local function at(index)
 	return redis.pcall('ZRANGE', queue, index, index)[1]
+end
+
+-- On several servers, the other servers have probably reserved the lock for the first client. A newcomer would split the vote.
+if queue and not owner and string.find(ARGV[6], 'defer') then
+	local first = at(0)
+	local inbox, waiter = string.match(first or '', '^(%S+) (.*)$')
+	if waiter and waiter ~= value and redis.pcall('ZREM', queue, first) == 1 then
+		local receivers = redis.pcall('PUBLISH', inbox, waiter)
+		if type(receivers) == 'number' and receivers > 0 then
+			redis.call('SET', KEYS[1], waiter, 'PX', 300)
+			owner = waiter
+		end
+	end
 end
 
 -- The client also tries to set the key if another client has it. A replica refuses this command, so its clients notice

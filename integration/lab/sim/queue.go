@@ -46,6 +46,11 @@ func (s *server) wait(t time.Duration, args []any) []any {
 	req := pool.Request{Value: value, Inbox: channel, Waited: time.Duration(own[3].(int64)) * time.Microsecond}
 	req.Expiry = time.Duration(own[1].(int64)) * time.Millisecond
 	waitqueue.Flags(&req, flags)
+	if k.value == "" {
+		if first := q.Defer(s.around(t), req); first != "" {
+			s.reserve(lock, first, pool.Reservation, t)
+		}
+	}
 	if k.value == "" || k.value == value {
 		if req.Again && k.value == "" {
 			q.Leave(req)

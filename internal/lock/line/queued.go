@@ -58,8 +58,8 @@ func (c *call) queueUp(ctx context.Context, s waitRules, first *lease.Outcome) *
 		return w.run(ctx)
 	}
 	switch {
-	case !w.seating.seated(): // any keys that the failed try has set would block the goroutine that has the seat
-		k.release(ctx, false)
+	case !w.seating.seated(): // any keys of the failed try would block the goroutine with the seat, which waits for a notification
+		k.release(ctx, true)
 	case w.last.Resent: // Exclusion: a late attempt can set the key, which is safe to release only if no lock had its value
 		k.release(ctx, false)
 	default:

@@ -12,7 +12,7 @@ import (
 )
 
 // Abort cleans up after a failed attempt to acquire the lock. It sends the release q to every node that may have the key
-// or a queue entry, even if the caller's context has ended. If c has lanes, Abort waits for the answers until the
+// or a queue entry, even if the caller's context has ended. If c has lanes, Abort waits for the near nodes until the
 // given time, or until ctx ends. A call that fails then waits for the rest with [scope.WaitForCleanup].
 func (ns *Nodes) Abort(ctx context.Context, c *Claim, q request.Spec, acquired *Tally, until time.Time) {
 	c.releaseStrays(ctx, q)
@@ -21,6 +21,7 @@ func (ns *Nodes) Abort(ctx context.Context, c *Claim, q request.Spec, acquired *
 		return
 	}
 	t, r := ns.askSome(ctx, c, q, quorum.First(len(ns.All)))
+	t.distant = acquired.distant
 	for i, err := range acquired.Errs {
 		if request.Unanswered(err) && !t.Counted(i) { // the node will not answer the release either
 			t.count(i, pool.Answer{}, err)

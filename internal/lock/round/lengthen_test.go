@@ -3,12 +3,16 @@ package round_test
 import (
 	"context"
 	"slices"
+	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 var recurringValue = locktest.WithGenValueFunc(func() (string, error) { return "worker", nil })
@@ -97,6 +101,31 @@ func TestKeyWithARecurringValueIsOnlyReplaced(t *testing.T) {
 	})
 }
 
+// A queuingPool stands for a client in which commands wait for a connection.
+type queuingPool struct{ *pooltest.Faulty }
+
+func (queuingPool) Traits() traits.Traits { return traits.Traits{Waits: true} }
+
+func TestSlowNodeReceivesEachExtensionOfARecurringValue(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		locker := redlatch.New(w.Faulty[0], w.Faulty[1], queuingPool{w.Faulty[2]})
+		var all []*redlatch.Mutex
+		for i := range 30 {
+			all = append(all, locker.NewMutex(strconv.Itoa(i), recurringValue))
+			w.Must(all[i].Lock(w.Context()))
+			synctest.Wait()
+		}
+		time.Sleep(5 * time.Second)
+		w.Faulty[2].Delay(0, 100*time.Millisecond)
+		for _, m := range all {
+			w.Must(m.Extend(w.Context()))
+			time.Sleep(time.Millisecond)
+		}
+		time.Sleep(time.Second)
+		wantEqualKeys(w)
+	})
+}
+
 // An olderPool ignores pool.Request.Lengthen.
 type olderPool struct{ pool.Pool }
 
@@ -172,6 +201,18 @@ func TestCloseSetsTheMissingKeyOfAKeptLock(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A takeover with WithOwner retains the key under a new value.
+func TestNewValueKeepsTheFencingToken(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		held, err := w.Locker.Hold(w.Context(), locktest.Name, abandoned(w), redlatch.WithOwner("next"), redlatch.WithFence())
+		w.Must(err)
+		if held.Fence() == 0 {
+			w.Error("got no fencing token")
+		}
+		w.Must(held.Release())
+	})
 }
 
 func TestTopUpEndsWithTheMinimumHold(t *testing.T) {

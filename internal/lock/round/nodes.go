@@ -71,6 +71,28 @@ func (ns *Nodes) RoundTrips() (shortest, longest time.Duration) {
 	return shortest, longest
 }
 
+// QuorumTrip returns the time in which the nearest quorum has answered its latest requests.
+func (ns *Nodes) QuorumTrip() time.Duration {
+	trip := time.Duration(math.MaxInt64)
+	for _, farthest := range ns.All {
+		limit := farthest.Latency()
+		if ns.Rule.Judge(quorum.Votes{No: ns.slowerThan(limit)}) != quorum.Lost {
+			trip = min(trip, limit)
+		}
+	}
+	return trip
+}
+
+// slowerThan returns the nodes whose latest answers have taken longer than limit.
+func (ns *Nodes) slowerThan(limit time.Duration) (slower quorum.Set) {
+	for i, n := range ns.All {
+		if n.Latency() > limit {
+			slower = slower.With(i)
+		}
+	}
+	return slower
+}
+
 // Borrow changes [node.Node.Borrowed] on each node.
 func (ns *Nodes) Borrow(connections int64) {
 	for _, n := range ns.All {

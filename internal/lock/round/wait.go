@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
 )
 
 // Once a round is decided, a call waits for the remaining nodes for at least minRemainingWait. Healthy nodes answer much
@@ -15,6 +16,20 @@ const minRemainingWait = 20 * time.Millisecond
 // Once a round is decided, a call waits for the remaining nodes for peerFactor times as long as the decision has taken.
 // Nodes that are about as fast as the quorum answer by then.
 const peerFactor = 2
+
+// A node that answers within the duration nearby never counts as distant.
+const nearby = 5 * time.Millisecond
+
+// distantNodes returns the nodes whose latest answers have taken much longer than the decision of r, provided that the other nodes
+// are a quorum. While a client waited for them, it would miss its notifications, and the lock would lie idle.
+func (r *Round) distantNodes(t *Tally) quorum.Set {
+	limit := max(peerFactor*time.Since(r.start), nearby)
+	distant := r.nodes.slowerThan(limit) &^ (t.Votes.Yes | t.Votes.No)
+	if t.noQuorumWithout(distant | t.failed()) {
+		return 0
+	}
+	return distant
+}
 
 // WaitForRemaining waits for the nodes that had not answered when the round was decided. It stops waiting at the given
 // time, or when ctx ends. Callers use the additional answers to list every node in an error, or to check that a release

@@ -1,0 +1,221 @@
+package line_test
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/pooltest"
+)
+
+const (
+	nearTrip    = 2 * time.Millisecond
+	distantTrip = 30 * time.Millisecond
+)
+
+// besideDistantNode returns a process from which node 0 is distant. The process has measured the distances.
+func besideDistantNode(w *locktest.World) *locktest.Process {
+	p := w.NewProcess()
+	for _, link := range p.Links {
+		link.Delay(nearTrip/2, nearTrip/2)
+	}
+	p.Links[0].Delay(distantTrip/2, distantTrip/2)
+	w.Must(p.Do(w.Context(), "another", func(context.Context) error { return nil }))
+	time.Sleep(time.Second)
+	return p
+}
+
+const (
+	busyHold   = 3 * time.Millisecond
+	busyPeriod = 4 * time.Second
+)
+
+// busyTurns lets the goroutines of several processes take turns beside a distant node, and counts the turns of busyPeriod.
+func busyTurns(w *locktest.World, processes, goroutines int, options ...redlatch.Option) int {
+	var all []*locktest.Process
+	for range processes {
+		all = append(all, besideDistantNode(w))
+	}
+	ctx, cancel := context.WithCancel(w.Context())
+	time.AfterFunc(busyPeriod, cancel)
+	var turns atomic.Int64
+	work := func(context.Context) error {
+		turns.Add(1)
+		time.Sleep(busyHold)
+		return nil
+	}
+	var loops sync.WaitGroup
+	for _, p := range slices.Repeat(all, goroutines) {
+		loops.Go(func() {
+			for ctx.Err() == nil {
+				p.Do(ctx, locktest.Name, work, options...)
+			}
+		})
+	}
+	loops.Wait()
+	for _, p := range all {
+		w.Shutdown(p)
+	}
+	return int(turns.Load())
+}
+
+func TestBusyLockRunsAtThePaceOfNearNodes(t *testing.T) {
+	const possible = int(busyPeriod / (busyHold + 2*nearTrip))
+	for _, test := range []struct{ processes, goroutines int }{{1, 4}, {4, 1}, {4, 3}} {
+		locktest.Run(t, 3, func(w *locktest.World) {
+			if got := busyTurns(w, test.processes, test.goroutines); got < possible/2 {
+				w.Errorf("%+v: got %d turns of %d, want at least half", test, got, possible)
+			}
+			w.WantNoKeys()
+		})
+	}
+}
+
+// Without a wait queue, a client tries one permit after the other.
+func TestTriesForPermitsDoNotWaitForTheDistantNode(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		const permits = 8
+		p := besideDistantNode(w)
+		var pools []pool.Pool
+		for _, link := range p.Links {
+			pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+				req.Permits = nil
+				return link.Ask(ctx, req)
+			}))
+		}
+		locker := redlatch.New(pools...).With(redlatch.WithPermits(permits))
+		for range permits {
+			w.WantWithin(time.Second, func() { w.Must(locker.NewMutex(locktest.Name).Lock(w.Context())) })
+			time.Sleep(2 * distantTrip)
+		}
+		w.WantWithin(permits*nearTrip+4*distantTrip, func() {
+			w.WantErr(locker.NewMutex(locktest.Name).TryLock(w.Context()), redlatch.ErrTaken)
+		})
+		w.Must(locker.Close(w.Context()))
+	})
+}
+
+// Node 1 is free while the holder has the other keys. A newcomer asks that node just before the notified waiter does.
+func TestNewcomerDoesNotSplitTheVoteOfAHandoff(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		first, newcomer := besideDistantNode(w), besideDistantNode(w)
+		w.Take(1)
+		holder := w.Lock()
+		w.WantErr(newcomer.NewMutex(locktest.Name, redlatch.WithMaxWait(time.Millisecond)).Lock(w.Context()), redlatch.ErrTaken)
+		g := w.StartLock(first.NewMutex(locktest.Name))
+		time.Sleep(3 * distantTrip)
+		w.Nodes[1].Ask(w.Context(), pool.Request{Op: pool.Release, Name: locktest.Name, Value: w.Nodes[1].Keys()[locktest.Name]})
+		w.Must(holder.Unlock(w.Context()))
+		w.StartLock(newcomer.NewMutex(locktest.Name))
+		w.WantWithin(3*nearTrip, func() { <-g.Done })
+		w.Shutdown(first)
+		w.Shutdown(newcomer)
+	})
+}
+
+// The waiter has needed the distant node to find the lock taken. Only one near node notifies it, because the other one is free.
+func TestOneNearNotificationSuffices(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		p := besideDistantNode(w)
+		w.FindQueues(p)
+		time.Sleep(3 * distantTrip)
+		w.Faulty[1].Refuse(locktest.ErrDown)
+		holder := w.Lock()
+		g := w.StartLock(p.NewMutex(locktest.Name, locktest.WithRetryDelayFunc(func(int) time.Duration { return time.Hour })))
+		time.Sleep(8 * distantTrip)
+		w.Must(holder.Unlock(w.Context()))
+		w.WantWithin(4*nearTrip, func() { <-g.Done })
+		w.Faulty[1].Refuse(nil)
+		w.Shutdown(p)
+	})
+}
+
+// The first tries of four goroutines split the vote. The goroutine with the seat can have no key.
+func TestKeysOfGoroutinesWithoutASeatGoToTheWaiter(t *testing.T) {
+	for range 20 {
+		locktest.Run(t, 3, func(w *locktest.World) {
+			p := besideDistantNode(w)
+			var pools []pool.Pool
+			for _, link := range p.Links {
+				pools = append(pools, jittering{link})
+			}
+			locker, acquired := redlatch.New(pools...), make(chan struct{}, 4)
+			for range cap(acquired) {
+				go locker.Do(w.Context(), locktest.Name, func(context.Context) error { acquired <- struct{}{}; return nil })
+			}
+			w.WantWithin(8*distantTrip, func() { <-acquired })
+			time.Sleep(5 * time.Second)
+			w.Must(locker.Close(w.Context()))
+		})
+	}
+}
+
+// A jittering link lets simultaneous requests arrive in any order.
+type jittering struct{ *pooltest.Faulty }
+
+func (j jittering) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	time.Sleep(rand.N(nearTrip / 4))
+	return j.Faulty.Ask(ctx, req)
+}
+
+func TestDistantNodeOutvotesALeftoverKey(t *testing.T) {
+	for name, option := range map[string]redlatch.Option{
+		"writer":     redlatch.WithMaxWait(time.Minute),
+		"reader":     redlatch.WithShared(),
+		"single try": redlatch.WithNoWait(),
+		"short wait": redlatch.WithMaxWait(nearTrip),
+		"two tries":  locktest.WithTries(2),
+		"permit":     redlatch.WithPermits(2),
+	} {
+		t.Run(name, func(t *testing.T) {
+			locktest.Run(t, 3, func(w *locktest.World) {
+				p := besideDistantNode(w)
+				w.Take(1)
+				w.Nodes[1].Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: pool.PermitKey(locktest.Name, 1), Value: "left", Expiry: time.Hour})
+				w.WantWithin(4*distantTrip, func() {
+					w.Must(p.Do(w.Context(), locktest.Name, func(context.Context) error { return nil }, option))
+				})
+				w.Shutdown(p)
+			})
+		})
+	}
+}
+
+// The waiter receives the distant node's key, which the holder has missed.
+func TestLateKeyGoesToTheHolder(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		p := besideDistantNode(w)
+		w.Faulty[0].Refuse(locktest.ErrDown)
+		value := w.Lock().Value()
+		w.StartLock(p.NewMutex(locktest.Name))
+		time.Sleep(2 * distantTrip)
+		w.Faulty[0].Refuse(nil)
+		time.Sleep(2 * time.Second)
+		w.WantKeys(value, value, value)
+		w.Shutdown(p)
+	})
+}
+
+// If the quorum needs the distant node, a waiter relies on its notification too.
+func TestWaiterDoesNotPollIfItNeedsTheDistantNode(t *testing.T) {
+	locktest.Run(t, 2, func(w *locktest.World) {
+		p := besideDistantNode(w)
+		p.Links[0].Delay(4*time.Millisecond, 4*time.Millisecond)
+		w.Lock()
+		w.StartLock(p.NewMutex(locktest.Name))
+		time.Sleep(100 * time.Millisecond)
+		p.Links[1].ClearRequests()
+		time.Sleep(time.Second)
+		if got := len(p.Links[1].Requests()); got > 5 {
+			w.Errorf("got %d requests in a second, want at most 5", got)
+		}
+		w.Shutdown(p)
+	})
+}
