@@ -113,7 +113,8 @@ func WithPolling(interval time.Duration) Option {
 // period. The work can still be done twice if a process crashes after its work, but before the servers have confirmed that
 // they will keep the lock.
 //
-// [Locker.Close] does not release a lock that the servers keep in this way, and does not wait for it to expire. If
+// With several servers, call [Locker.Close] before the program exits, so that a slow server receives the key too. Close
+// does not release a lock that the servers keep in this way, and does not wait for it to expire. If
 // [WithRestartGuard] is used as well, its duration must be at least d.
 func WithMinHold(d time.Duration) Option { return func(m *Mutex) { m.terms.MinHold = d } }
 
