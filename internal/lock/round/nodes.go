@@ -71,12 +71,13 @@ func (ns *Nodes) RoundTrips() (shortest, longest time.Duration) {
 	return shortest, longest
 }
 
-// QuorumTrip returns the time in which the nearest quorum has answered its latest requests.
-func (ns *Nodes) QuorumTrip() time.Duration {
+// QuorumTrip returns the time in which the nearest quorum has answered its latest requests. It leaves out the nodes that
+// have failed in t, and returns the longest Duration if the others are not a quorum.
+func (ns *Nodes) QuorumTrip(t *Tally) time.Duration {
 	trip := time.Duration(math.MaxInt64)
 	for _, farthest := range ns.All {
 		limit := farthest.Latency()
-		if ns.Rule.Judge(quorum.Votes{No: ns.slowerThan(limit)}) != quorum.Lost {
+		if ns.Rule.Judge(quorum.Votes{No: ns.slowerThan(limit) | t.failed()}) != quorum.Lost {
 			trip = min(trip, limit)
 		}
 	}
