@@ -30,11 +30,12 @@ func hotTokens(ctx context.Context, w *world) {
 	})
 }
 
-// overload sends five times as many calls as the lock can serve, so most calls end with a last try.
+// overload sends five times as many calls as each lock can serve, so most calls end with a last try.
 func overload(ctx context.Context, w *world) {
-	stock := w.newResource(1)
-	w.arrivals(ctx, 10*time.Millisecond, func(r *replica, _ int) error {
-		err := r.locker.Do(ctx, "stock", stock.use(50*time.Millisecond), redlatch.WithMaxWait(300*time.Millisecond))
+	stocks := w.newResources(3) // the turns of a single lock vary too much between two plays
+	w.arrivals(ctx, 10*time.Millisecond/3, func(r *replica, choice int) error {
+		number := choice % len(stocks)
+		err := r.locker.Do(ctx, strconv.Itoa(number), stocks[number].use(50*time.Millisecond), redlatch.WithMaxWait(300*time.Millisecond))
 		return mayBeTaken(err)
 	})
 }

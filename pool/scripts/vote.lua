@@ -6,7 +6,7 @@
 -- ARGV     those of ask; then 1 to issue a fencing token, or 0; the greatest token that the client knows,
 --          or 0; and how long the server must have kept its data, in milliseconds, or 0
 --
--- Reply: that of ask, and the token, which is 0 if the lock was not acquired, or if no token was
+-- Reply: that of ask, and the token, which counts only if the lock was acquired, and is 0 if no token was
 -- requested. If the counter or the guard cannot be used, the reply is an error, and nothing is
 -- acquired. If the guard refuses, the reply is the string of quarantine in guard.lua.
 

@@ -57,12 +57,10 @@ end
 if queue and not owner and string.find(ARGV[6], 'defer') then
 	local first = at(0)
 	local inbox, waiter = string.match(first or '', '^(%S+) (.*)$')
-	if waiter and waiter ~= value and redis.pcall('ZREM', queue, first) == 1 then
-		local receivers = redis.pcall('PUBLISH', inbox, waiter)
-		if type(receivers) == 'number' and receivers > 0 then
-			redis.call('SET', KEYS[1], waiter, 'PX', 300)
-			owner = waiter
-		end
+	local receivers = waiter and waiter ~= value and redis.pcall('PUBLISH', inbox, waiter)
+	if type(receivers) == 'number' and redis.pcall('ZREM', queue, first) == 1 and receivers > 0 then
+		redis.call('SET', KEYS[1], waiter, 'PX', 300)
+		owner = waiter
 	end
 end
 

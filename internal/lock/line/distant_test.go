@@ -203,6 +203,56 @@ func TestLateKeyGoesToTheHolder(t *testing.T) {
 	})
 }
 
+// The holder lacks the distant node's key, and may need that node. Beside a holder of redsync, a client polls.
+func TestReadersAndPollingClientsReleaseLateKeysAtOnce(t *testing.T) {
+	for holder, options := range map[string][]redlatch.Option{
+		"AAAAAAAAAAAAAAAAAAAAAA==": nil,
+		"a writer":                 {redlatch.WithShared()},
+	} {
+		locktest.Run(t, 3, func(w *locktest.World) {
+			p := besideDistantNode(w)
+			p.Links[0].Delay(5*time.Millisecond, 5*time.Millisecond)
+			for _, node := range w.Nodes[1:] {
+				node.Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: holder, Expiry: time.Hour})
+			}
+			done := make(chan error)
+			go func() {
+				done <- p.Do(w.Context(), locktest.Name, func(context.Context) error { return nil }, options...)
+			}()
+			time.Sleep(2 * time.Second)
+			var free int
+			for range 1000 {
+				time.Sleep(time.Millisecond)
+				if len(w.Nodes[0].Keys()) == 0 {
+					free++
+				}
+			}
+			if free < 750 {
+				w.Errorf("holder %q: the distant node was free for %d ms of a second, want at least 750", holder, free)
+			}
+			w.Shutdown(p)
+			w.WantErr(<-done, redlatch.ErrClosed)
+		})
+	}
+}
+
+// The first waiter is frozen, and the lock is free. A reservation for that waiter would outlast the newcomer's call.
+func TestHurriedNewcomerTakesAFreeLock(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		short := redlatch.WithMaxWait(200 * time.Millisecond)
+		w.Take(w.All()...)
+		frozen := w.NewProcess()
+		w.StartLock(frozen.NewMutex(locktest.Name))
+		w.WantErr(w.NewMutex(short).Lock(w.Context()), redlatch.ErrTaken)
+		for _, link := range frozen.Links {
+			link.Hang()
+		}
+		w.Free()
+		w.WantWithin(0, func() { w.Lock(short) })
+		w.Shutdown(frozen)
+	})
+}
+
 // If the quorum needs the distant node, a waiter relies on its notification too.
 func TestWaiterDoesNotPollIfItNeedsTheDistantNode(t *testing.T) {
 	locktest.Run(t, 2, func(w *locktest.World) {

@@ -160,6 +160,7 @@ func (k *queued) entry() lease.Entry {
 		Listens:     !k.line.polled(k.Name) && !k.line.starved(), // applies only to the nodes that have a subscription
 		JumpsQueue:  k.view.place > 1 && k.view.soon.IsZero() && !k.agree(k.notices),
 		ExpectsFree: k.seating.wasFree && k.view.at.IsZero(),
+		Patient:     !k.tries.isLast() && time.Until(earliest(k.tries.until, k.Span.deadline)) > pool.Reservation+pollSlack,
 	}
 	if len(k.notices) == 0 { // a notification usually means a new turn
 		e.Turn = k.heldFor(time.Now())

@@ -22,7 +22,14 @@ const nearby = 5 * time.Millisecond
 
 // distantNodes returns the nodes whose latest answers have taken much longer than the decision of r, provided that the other nodes
 // are a quorum. While a client waited for them, it would miss its notifications, and the lock would lie idle.
+//
+// Two kinds of clients must find their late keys soon. A client that polls asks so often that it would always have such a key, and
+// the entries of waiting readers would overlap for ever.
 func (r *Round) distantNodes(t *Tally) quorum.Set {
+	polls := r.q.Wait && !r.q.Listens
+	if polls || r.q.AsReader {
+		return 0
+	}
 	limit := max(peerFactor*time.Since(r.start), nearby)
 	distant := r.nodes.slowerThan(limit) &^ (t.Votes.Yes | t.Votes.No)
 	if t.noQuorumWithout(distant | t.failed()) {
