@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/go-redsync/redsync/v4 v4.11.0
-	github.com/redlatch/redlatch v0.0.0-20270103131455-d1d0c3c04bc2
+	github.com/redlatch/redlatch v0.0.0-20270104051422-817bbd33d800
 )
 
 require github.com/gomodule/redigo v1.9.3

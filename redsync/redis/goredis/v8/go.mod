@@ -4,8 +4,8 @@ go 1.25.0
 
 require (
 	github.com/go-redis/redis/v8 v8.11.5
-	github.com/redlatch/redlatch v0.0.0-20270103131455-d1d0c3c04bc2
-	github.com/redlatch/redlatch/redsync v0.0.0-20270103131455-d1d0c3c04bc2
+	github.com/redlatch/redlatch v0.0.0-20270104051422-817bbd33d800
+	github.com/redlatch/redlatch/redsync v0.0.0-20270104051422-817bbd33d800
 )
 
 require (
