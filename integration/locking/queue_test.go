@@ -129,20 +129,25 @@ func (q queue) wantFree() {
 	}
 }
 
-// longReservation changes the script that hands a lock to the next client in the queue. The changed script reserves the
+// longReservation changes the scripts that hand a lock to the next client in the queue. A changed script reserves the
 // lock for 90 s instead of [pool.Reservation], because a busy machine can delay a test for longer than
 // [pool.Reservation]. 90 s is more than the expiry of the locks in these tests.
 //
 // The changed script must have the same length as the original. The replacement is made in the encoded command, which
 // already states the length of the script.
 var longReservation = func() *strings.Replacer {
-	script := pool.Scripts()["handover"]
+	const longer = "'PX', 9e4)"
 	original := fmt.Sprintf("'PX', %d)", pool.Reservation.Milliseconds())
-	text := strings.Replace(script.Text, original, "'PX', 9e4)", 1)
-	if text == script.Text || len(text) != len(script.Text) {
-		panic("the script handover does not contain " + original)
+	replacements := []string{original, longer}
+	for _, name := range []string{"handover", "wait"} {
+		script := pool.Scripts()[name]
+		text := strings.ReplaceAll(script.Text, original, longer)
+		if text == script.Text || len(text) != len(script.Text) {
+			panic(name + ".lua does not contain " + original)
+		}
+		replacements = append(replacements, script.Hash, fmt.Sprintf("%x", sha1.Sum([]byte(text))))
 	}
-	return strings.NewReplacer(original, "'PX', 9e4)", script.Hash, fmt.Sprintf("%x", sha1.Sum([]byte(text))))
+	return strings.NewReplacer(replacements...)
 }()
 
 // A reservingConn is a connection that applies longReservation to all commands that it sends.
@@ -348,7 +353,7 @@ func TestFirstClientLeavesQueue(t *testing.T) {
 			wantCounts(t, q.server, value+" leaves", wanted)
 		}
 		leave("b", pool.Other, nil)
-		leave("another", pool.Other, nil)
+		leave("another", pool.Other, counts{"zrange": 3}) // the server searches for an entry of another process
 		leave("a", pool.Other, counts{"publish": 1})
 		q.wantNotification(notifications, "c")
 		admin.Do(t, q.server, "ZADD", queueKey, 1, "in holder")
