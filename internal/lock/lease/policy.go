@@ -32,7 +32,7 @@ func (s *Terms) RetryDelay(tries int) time.Duration {
 	if s.HasCustomDelays() {
 		return s.Redsync.Delay(tries)
 	}
-	return minRetryDelay + s.Machine.N(maxRetryDelay-minRetryDelay)
+	return MinRetryDelay + s.Machine.N(maxRetryDelay-MinRetryDelay)
 }
 
 // The pauses of WithPolling range from 1/3 to 5/3 of the interval, as redsync's 50 to 250 ms do around their mean.

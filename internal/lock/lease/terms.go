@@ -19,8 +19,8 @@ const (
 	minTimeout = 50 * time.Millisecond
 	maxTimeout = time.Second
 
-	// Without a notification from a server, Lock retries after a random time within these bounds.
-	minRetryDelay = 50 * time.Millisecond
+	// Without a notification from a server, Lock retries after a random time between MinRetryDelay and maxRetryDelay.
+	MinRetryDelay = 50 * time.Millisecond
 	maxRetryDelay = 250 * time.Millisecond
 
 	// expiryPrecision is a safety margin from Redlock. A client treats its lock as expired this much earlier, in

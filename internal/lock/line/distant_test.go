@@ -203,54 +203,73 @@ func TestLateKeyGoesToTheHolder(t *testing.T) {
 	})
 }
 
-// The holder lacks the distant node's key, and may need that node. Beside a holder of redsync, a client polls.
+// The holder lacks the distant node's key, and may need that node.
 func TestReadersAndPollingClientsReleaseLateKeysAtOnce(t *testing.T) {
-	for holder, options := range map[string][]redlatch.Option{
-		"AAAAAAAAAAAAAAAAAAAAAA==": nil,
-		"a writer":                 {redlatch.WithShared()},
+	for name, c := range map[string]struct {
+		holder  string
+		options []redlatch.Option
+		refusal error // of the subscriptions
+		minFree int   // in milliseconds of a second
+	}{
+		"reader":          {holder: "a writer", options: []redlatch.Option{redlatch.WithShared()}, minFree: 750},
+		"beside redsync":  {holder: "AAAAAAAAAAAAAAAAAAAAAA==", minFree: 750},
+		"no subscription": {holder: "a writer", refusal: pool.ErrNoNotifications, minFree: 700},
+		"WithPolling":     {holder: "a writer", options: []redlatch.Option{redlatch.WithPolling(time.Millisecond)}, minFree: 400},
 	} {
-		locktest.Run(t, 3, func(w *locktest.World) {
-			p := besideDistantNode(w)
-			p.Links[0].Delay(5*time.Millisecond, 5*time.Millisecond)
-			for _, node := range w.Nodes[1:] {
-				node.Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: holder, Expiry: time.Hour})
-			}
-			done := make(chan error)
-			go func() {
-				done <- p.Do(w.Context(), locktest.Name, func(context.Context) error { return nil }, options...)
-			}()
-			time.Sleep(2 * time.Second)
-			var free int
-			for range 1000 {
-				time.Sleep(time.Millisecond)
-				if len(w.Nodes[0].Keys()) == 0 {
-					free++
+		t.Run(name, func(t *testing.T) {
+			locktest.Run(t, 3, func(w *locktest.World) {
+				p := besideDistantNode(w)
+				p.Links[0].Delay(5*time.Millisecond, 5*time.Millisecond)
+				for _, link := range p.Links {
+					link.FailListen(c.refusal)
 				}
-			}
-			if free < 750 {
-				w.Errorf("holder %q: the distant node was free for %d ms of a second, want at least 750", holder, free)
-			}
-			w.Shutdown(p)
-			w.WantErr(<-done, redlatch.ErrClosed)
+				for _, node := range w.Nodes[1:] {
+					node.Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: c.holder, Expiry: time.Hour})
+				}
+				done := make(chan error)
+				go func() {
+					done <- p.Do(w.Context(), locktest.Name, func(context.Context) error { return nil }, c.options...)
+				}()
+				time.Sleep(2 * time.Second)
+				var free int
+				for range 1000 {
+					time.Sleep(time.Millisecond)
+					if len(w.Nodes[0].Keys()) == 0 {
+						free++
+					}
+				}
+				if free < c.minFree {
+					w.Errorf("the distant node was free for %d ms of a second, want at least %d", free, c.minFree)
+				}
+				w.Shutdown(p)
+				w.WantErr(<-done, redlatch.ErrClosed)
+			})
 		})
 	}
 }
 
 // The first waiter is frozen, and the lock is free. A reservation for that waiter would outlast the newcomer's call.
 func TestHurriedNewcomerTakesAFreeLock(t *testing.T) {
-	locktest.Run(t, 3, func(w *locktest.World) {
-		short := redlatch.WithMaxWait(200 * time.Millisecond)
-		w.Take(w.All()...)
-		frozen := w.NewProcess()
-		w.StartLock(frozen.NewMutex(locktest.Name))
-		w.WantErr(w.NewMutex(short).Lock(w.Context()), redlatch.ErrTaken)
-		for _, link := range frozen.Links {
-			link.Hang()
-		}
-		w.Free()
-		w.WantWithin(0, func() { w.Lock(short) })
-		w.Shutdown(frozen)
-	})
+	for name, hurried := range map[string][]redlatch.Option{
+		"short wait":   {redlatch.WithMaxWait(200 * time.Millisecond)},
+		"few tries":    {locktest.WithTries(2)},
+		"short delays": {locktest.WithTries(20), locktest.WithRetryDelay(10 * time.Millisecond)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			locktest.Run(t, 3, func(w *locktest.World) {
+				w.Take(w.All()...)
+				frozen := w.NewProcess()
+				w.StartLock(frozen.NewMutex(locktest.Name))
+				w.WantErr(w.NewMutex(hurried...).Lock(w.Context()), redlatch.ErrTaken)
+				for _, link := range frozen.Links {
+					link.Hang()
+				}
+				w.Free()
+				w.WantWithin(0, func() { w.Lock(hurried...) })
+				w.Shutdown(frozen)
+			})
+		})
+	}
 }
 
 // If the quorum needs the distant node, a waiter relies on its notification too.

@@ -52,7 +52,8 @@ func (k *polling) ask(ctx context.Context) *lease.Failure {
 	if failure := k.newLease(); failure != nil {
 		return failure
 	}
-	k.last = k.acquire(ctx, lease.Try{Explain: k.asksForHolder(), Decides: k.tries.isLast()})
+	last := k.tries.isLast()
+	k.last = k.acquire(ctx, lease.Try{Explain: k.asksForHolder(), Decides: last, Polls: !last})
 	k.begun = true
 	return nil
 }

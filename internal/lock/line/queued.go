@@ -150,7 +150,9 @@ func (k *queued) acceptOrJoin(ctx context.Context, notices []notice, entry lease
 	if slices.ContainsFunc(notices, func(n notice) bool { return k.attempt.IsGrant(n.booking) }) {
 		return k.attempt.Accept(ctx)
 	}
-	return k.attempt.Join(ctx, k.timed(lease.Try{Decides: k.tries.isLast()}), entry)
+	last := k.tries.isLast()
+	notified := entry.Listens && k.line.subscriptions.possible() && !k.line.releasedSilently(k.Name)
+	return k.attempt.Join(ctx, k.timed(lease.Try{Decides: last, Polls: !notified && !last}), entry)
 }
 
 // entry returns what the next request tells the wait queues about the client.
@@ -160,7 +162,7 @@ func (k *queued) entry() lease.Entry {
 		Listens:     !k.line.polled(k.Name) && !k.line.starved(), // applies only to the nodes that have a subscription
 		JumpsQueue:  k.view.place > 1 && k.view.soon.IsZero() && !k.agree(k.notices),
 		ExpectsFree: k.seating.wasFree && k.view.at.IsZero(),
-		Patient:     !k.tries.isLast() && time.Until(earliest(k.tries.until, k.Span.deadline)) > pool.Reservation+pollSlack,
+		Patient:     k.outlasts(pool.Reservation + pollSlack),
 	}
 	if len(k.notices) == 0 { // a notification usually means a new turn
 		e.Turn = k.heldFor(time.Now())

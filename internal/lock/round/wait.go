@@ -26,8 +26,7 @@ const nearby = 5 * time.Millisecond
 // Two kinds of clients must find their late keys soon. A client that polls asks so often that it would always have such a key, and
 // the entries of waiting readers would overlap for ever.
 func (r *Round) distantNodes(t *Tally) quorum.Set {
-	polls := r.q.Wait && !r.q.Listens
-	if polls || r.q.AsReader {
+	if r.q.Polls || r.q.AsReader {
 		return 0
 	}
 	limit := max(peerFactor*time.Since(r.start), nearby)
