@@ -214,6 +214,7 @@ func TestReadersAndPollingClientsReleaseLateKeysAtOnce(t *testing.T) {
 		"reader":          {holder: "a writer", options: []redlatch.Option{redlatch.WithShared()}, minFree: 750},
 		"beside redsync":  {holder: "AAAAAAAAAAAAAAAAAAAAAA==", minFree: 750},
 		"no subscription": {holder: "a writer", refusal: pool.ErrNoNotifications, minFree: 700},
+		"WithRetryDelay":  {holder: "a writer", options: []redlatch.Option{locktest.WithTries(1e6), locktest.WithRetryDelay(20 * time.Millisecond)}, minFree: 650},
 		"WithPolling":     {holder: "a writer", options: []redlatch.Option{redlatch.WithPolling(time.Millisecond)}, minFree: 400},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -151,8 +151,13 @@ func (k *queued) acceptOrJoin(ctx context.Context, notices []notice, entry lease
 		return k.attempt.Accept(ctx)
 	}
 	last := k.tries.isLast()
-	notified := entry.Listens && k.line.subscriptions.possible() && !k.line.releasedSilently(k.Name)
-	return k.attempt.Join(ctx, k.timed(lease.Try{Decides: last, Polls: !notified && !last}), entry)
+	return k.attempt.Join(ctx, k.timed(lease.Try{Decides: last, Polls: !last && k.asksOften(entry)}), entry)
+}
+
+// asksOften reports whether the client will repeat a refused request after a pause, instead of relying on notifications.
+func (k *queued) asksOften(entry lease.Entry) bool {
+	listens := entry.Listens && k.line.subscriptions.possible()
+	return !listens || k.CustomDelays || k.line.releasedSilently(k.Name)
 }
 
 // entry returns what the next request tells the wait queues about the client.
