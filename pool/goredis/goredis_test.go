@@ -32,11 +32,14 @@ func greeted(t testing.TB, c redis.UniversalClient) pool.Pool {
 	return opened(t, c)
 }
 
+// readTimeout replaces the default, after which a client on a busy machine would send a command again.
+const readTimeout = time.Hour
+
 // plain returns a function that creates clients with the given options.
 func plain(options redis.UniversalOptions) goredistest.Kind {
 	return func(t testing.TB, addr string) pool.Pool {
-		options := options                                             // a copy, because tests run in parallel
-		options.Addrs, options.ReadTimeout = []string{addr}, time.Hour // the default is too short for a busy machine
+		options := options // a copy, because tests run in parallel
+		options.Addrs, options.ReadTimeout = []string{addr}, readTimeout
 		return opened(t, redis.NewUniversalClient(&options))
 	}
 }
@@ -61,7 +64,7 @@ var kinds = map[string]goredistest.Kind{
 	// After PoolSize dials have failed, go-redis waits for a second before it dials again.
 	"limited": plain(redis.UniversalOptions{PoolSize: 1, PoolTimeout: time.Minute, MaxRetries: -1, Dialer: goredistest.DialToTheEnd}),
 	"another's": func(t testing.TB, addr string) pool.Pool {
-		return opened(t, wrapped{redis.NewClient(&redis.Options{Addr: addr})})
+		return opened(t, wrapped{redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: readTimeout})})
 	},
 	"batching": func(t testing.TB, addr string) pool.Pool {
 		return goredis.NewBatchingPool(newClient(t, addr))
@@ -72,6 +75,7 @@ var kinds = map[string]goredistest.Kind{
 			// A ring stops using a server after three failed pings in a row, and the tests make
 			// pings fail on purpose.
 			HeartbeatFrequency: time.Hour,
+			ReadTimeout:        readTimeout,
 		}))
 	},
 	"cluster": func(t testing.TB, addr string) pool.Pool {
@@ -79,6 +83,7 @@ var kinds = map[string]goredistest.Kind{
 			ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) {
 				return []redis.ClusterSlot{{End: 16383, Nodes: []redis.ClusterNode{{Addr: addr}}}}, nil
 			},
+			ReadTimeout: readTimeout,
 		}))
 	},
 }

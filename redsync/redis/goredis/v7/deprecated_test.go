@@ -50,7 +50,8 @@ var kinds = map[string]goredistest.Kind{
 	"limited": plain(client.Options{PoolSize: 1, MaxRetries: -1, Dialer: goredistest.DialToTheEnd}),
 	"ring": func(t testing.TB, addr string) pool.Pool {
 		return greeted(t, client.NewRing(&client.RingOptions{
-			Addrs: map[string]string{"shard": addr},
+			ReadTimeout: time.Hour,
+			Addrs:       map[string]string{"shard": addr},
 			// A ring stops using a server after three failed pings in a row. The tests cause failures on purpose, so
 			// make the pings too rare to notice them.
 			HeartbeatFrequency: time.Hour,
@@ -58,6 +59,7 @@ var kinds = map[string]goredistest.Kind{
 	},
 	"cluster": func(t testing.TB, addr string) pool.Pool {
 		return greeted(t, client.NewClusterClient(&client.ClusterOptions{
+			ReadTimeout:     time.Hour,
 			MaxRetryBackoff: 10 * time.Millisecond, // by default, eight redirections take seconds
 			ClusterSlots: func() ([]client.ClusterSlot, error) {
 				return []client.ClusterSlot{{End: 16383, Nodes: []client.ClusterNode{{Addr: addr}}}}, nil

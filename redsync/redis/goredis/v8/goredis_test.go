@@ -52,7 +52,8 @@ var kinds = map[string]goredistest.Kind{
 	},
 	"ring": func(t testing.TB, addr string) pool.Pool {
 		return greeted(t, client.NewRing(&client.RingOptions{
-			Addrs: map[string]string{"shard": addr},
+			ReadTimeout: time.Hour,
+			Addrs:       map[string]string{"shard": addr},
 			// A ring stops using a server after three failed pings in a row. The tests cause failures on purpose, so
 			// make the pings too rare to notice them.
 			HeartbeatFrequency: time.Hour,
@@ -60,6 +61,7 @@ var kinds = map[string]goredistest.Kind{
 	},
 	"cluster": func(t testing.TB, addr string) pool.Pool {
 		return greeted(t, client.NewClusterClient(&client.ClusterOptions{
+			ReadTimeout: time.Hour,
 			ClusterSlots: func(context.Context) ([]client.ClusterSlot, error) {
 				return []client.ClusterSlot{{End: 16383, Nodes: []client.ClusterNode{{Addr: addr}}}}, nil
 			},
