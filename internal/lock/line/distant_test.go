@@ -224,29 +224,65 @@ func TestReadersAndPollingClientsReleaseLateKeysAtOnce(t *testing.T) {
 				for _, link := range p.Links {
 					link.FailListen(c.refusal)
 				}
-				for _, node := range w.Nodes[1:] {
-					node.Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: c.holder, Expiry: time.Hour})
-				}
-				done := make(chan error)
-				go func() {
-					done <- p.Do(w.Context(), locktest.Name, func(context.Context) error { return nil }, c.options...)
-				}()
-				time.Sleep(2 * time.Second)
-				var free int
-				for range 1000 {
-					time.Sleep(time.Millisecond)
-					if len(w.Nodes[0].Keys()) == 0 {
-						free++
-					}
-				}
-				if free < c.minFree {
-					w.Errorf("the distant node was free for %d ms of a second, want at least %d", free, c.minFree)
-				}
-				w.Shutdown(p)
-				w.WantErr(<-done, redlatch.ErrClosed)
+				wantFreeDistantNode(w, p.Locker, c.holder, c.minFree, c.options...)
 			})
 		})
 	}
+}
+
+func TestClientOfAPoolWithoutNotificationsReleasesLateKeysAtOnce(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		p := besideDistantNode(w)
+		p.Links[0].Delay(5*time.Millisecond, 5*time.Millisecond)
+		var pools []pool.Pool
+		for _, link := range p.Links {
+			pools = append(pools, locktest.BoundedFunc(link.Ask))
+		}
+		wantFreeDistantNode(w, redlatch.New(pools...), "a writer", 700)
+	})
+}
+
+func TestClientReleasesLateKeysAtOnceAfterSilentReleases(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		p := w.NewProcess()
+		var holder string
+		for range 2 {
+			afterGap()
+			holder = holdElsewhere(w).Value()
+			g := w.StartLock(p.NewMutex(locktest.Name, sharing))
+			time.Sleep(silentHold)
+			deleteKey(w, holder)
+			finishTurn(w, g)
+		}
+		p.Links[0].Delay(5*time.Millisecond, 5*time.Millisecond)
+		wantFreeDistantNode(w, p.Locker, holder, 700, sharing, locktest.WithTries(1e6))
+	})
+}
+
+// wantFreeDistantNode lets a call wait for a holder that lacks the key of node 0. That node must be free for minFree milliseconds
+// of a second. At the end, the function closes the Locker.
+func wantFreeDistantNode(w *locktest.World, locker *redlatch.Locker, holder string, minFree int, options ...redlatch.Option) {
+	w.Helper()
+	for _, node := range w.Nodes[1:] {
+		node.Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: holder, Expiry: time.Hour})
+	}
+	done := make(chan error)
+	go func() {
+		done <- locker.Do(w.Context(), locktest.Name, func(context.Context) error { return nil }, options...)
+	}()
+	time.Sleep(2 * time.Second)
+	var free int
+	for range 1000 {
+		time.Sleep(time.Millisecond)
+		if len(w.Nodes[0].Keys()) == 0 {
+			free++
+		}
+	}
+	if free < minFree {
+		w.Errorf("the distant node was free for %d ms of a second, want at least %d", free, minFree)
+	}
+	w.Must(locker.Close(w.Context()))
+	w.WantErr(<-done, redlatch.ErrClosed)
 }
 
 // The first waiter is frozen, and the lock is free. A reservation for that waiter would outlast the newcomer's call.
