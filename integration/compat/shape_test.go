@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
@@ -48,18 +49,33 @@ func (s *site) generalize(value string) string {
 	must(s.T, err)
 	host, err := os.Hostname()
 	must(s.T, err)
+	value = strings.NewReplacer(info["run_id"], "<run_id>", info["master_replid"], "<master_replid>").Replace(value)
+	return withoutTimes(withoutIdentities(value, host))
+}
+
+// withoutIdentities replaces the owner and the random parts of a value by placeholders.
+func withoutIdentities(value, host string) string {
+	// A random part can contain a short host name and a slash, so an owner must not follow a character of base64.
+	const boundary = `(^|[^A-Za-z0-9+/])`
 	for _, part := range []struct{ pattern, placeholder string }{
-		{info["run_id"], "<run_id>"},
-		{info["master_replid"], "<master_replid>"},
 		// The owner is any text for a release. The command adds a word or a time to it, and keeps the process ID last.
-		{`(redlatch break on )?` + regexp.QuoteMeta(host) + `/\d+(/since=[^/]+/\d+)?`, "<host>/<pid>"},
+		{boundary + `(redlatch break on )?` + regexp.QuoteMeta(host) + `/\d+(/since=[^/]+/\d+)?`, "$1<host>/<pid>"},
 		{`[A-Za-z0-9+/]{23}=`, "<random>"},
 		{`\b[A-Z2-7]{26}\b`, "<inbox>"},
 		{`\b[a-z2-7]{12}\b`, "<node>"},
 	} {
 		value = regexp.MustCompile(part.pattern).ReplaceAllString(value, part.placeholder)
 	}
-	return withoutTimes(value)
+	return value
+}
+
+func TestShapeOfARandomPartWithTheHostName(t *testing.T) {
+	for _, random := range []string{"HeH5vm/1X5yUjh7mBHdxrNk=", "vm/1HeH5X5yUjh7mBHdxrNk=", "He+vm/12X5yUjh7mBHdxrNk="} {
+		got := withoutIdentities("vm/42/"+random+"/retained", "vm")
+		if want := "<host>/<pid>/<random>/retained"; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
 }
 
 // withoutTimes replaces each number that is a Unix time near the present by a placeholder with the unit of that time.
