@@ -139,14 +139,21 @@ type DelayFunc func(tries int) time.Duration
 //
 // Deprecated: The servers notify waiting clients. Use [WithMaxWait] to limit the wait.
 func WithRetryDelay(delay time.Duration) Option {
-	return WithRetryDelayFunc(func(int) time.Duration { return delay })
+	return withDelays(func(int) time.Duration { return delay }, delay)
 }
 
 // WithRetryDelayFunc is like [WithRetryDelay], but calls a function for each delay. The function must not be nil.
 //
 // Deprecated: The servers notify waiting clients. Use [WithMaxWait] to limit the wait.
 func WithRetryDelayFunc(delay DelayFunc) Option {
-	return func(m *Mutex) { m.terms.Redsync.Delay, m.terms.Deprecated.Delay = delay, true }
+	return withDelays(delay, 0)
+}
+
+func withDelays(delay DelayFunc, shortest time.Duration) Option {
+	return func(m *Mutex) {
+		m.terms.Redsync.Delay, m.terms.Redsync.ShortestDelay = delay, shortest
+		m.terms.Deprecated.Delay = true
+	}
 }
 
 // WithTimeoutFactor sets how long a call waits for one server, as a fraction of the expiry. The factor must be greater

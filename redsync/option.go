@@ -70,13 +70,17 @@ var errNoTries = fmt.Errorf("%w: %w: the number of tries must be at least 1", Er
 //
 // Prefer a random delay if calls must poll: see "The drop-in" in docs/limits.md.
 func WithRetryDelay(delay time.Duration) Option {
-	return WithRetryDelayFunc(func(int) time.Duration { return delay })
+	return withDelays(func(int) time.Duration { return delay }, delay)
 }
 
 // WithRetryDelayFunc sets a function that returns how long Lock waits before the next try. If the function is nil, Lock
 // uses the default delays. TryLock ignores this option.
 func WithRetryDelayFunc(delayFunc DelayFunc) Option {
-	return OptionFunc(func(m *Mutex) { m.settings().Delay = delayFunc })
+	return withDelays(delayFunc, 0)
+}
+
+func withDelays(delayFunc DelayFunc, shortest time.Duration) Option {
+	return OptionFunc(func(m *Mutex) { m.settings().Delay, m.settings().ShortestDelay = delayFunc, shortest })
 }
 
 // WithSetNXOnExtend makes Extend acquire an expired lock again, unless another client holds it. If the keys are missing

@@ -248,3 +248,33 @@ func TestOneOfSimultaneousTriesWinsWithOwnPools(t *testing.T) {
 		})
 	}
 }
+
+// A newcomer that takes a free key ahead of the first waiter splits the vote. It may do so only if its tries could end too soon.
+func TestNewcomerWithEnoughTriesDefersToWaiters(t *testing.T) {
+	long := redsync.WithRetryDelay(50 * time.Millisecond)
+	unknown := redsync.WithRetryDelayFunc(func(int) time.Duration { return time.Millisecond })
+	for title, c := range map[string]struct {
+		options []redsync.Option
+		defers  bool
+	}{
+		"default":        {nil, true},
+		"long delay":     {[]redsync.Option{long}, true},
+		"few tries":      {[]redsync.Option{long, redsync.WithTries(5)}, false},
+		"short delay":    {[]redsync.Option{redsync.WithRetryDelay(time.Millisecond)}, false},
+		"no delay":       {[]redsync.Option{redsync.WithRetryDelay(0)}, false},
+		"replaced delay": {[]redsync.Option{long, unknown}, false},
+	} {
+		t.Run(title, func(t *testing.T) {
+			inWorld(t, 3, func(w *world) {
+				w.take(w.all()...)
+				if err := w.rs.NewMutex(name, c.options...).Lock(); err == nil {
+					w.Fatal("got the lock, want an error")
+				}
+				got := slices.ContainsFunc(w.faulty[0].Requests(), func(req pool.Request) bool { return req.Defers })
+				if got != c.defers {
+					w.Errorf("got a request that defers: %t, want %t", got, c.defers)
+				}
+			})
+		})
+	}
+}

@@ -46,6 +46,9 @@ type Settings struct {
 	// nil, the delays are random.
 	Delay func(tries int) time.Duration
 
+	// ShortestDelay is the least duration that Delay returns, or 0 if that is unknown.
+	ShortestDelay time.Duration
+
 	// TimeoutFactor is the node timeout of a try, as a fraction of the expiry. Below 0.05, that timeout is a hard limit. The
 	// factors 0 and 0.05 have no effect.
 	TimeoutFactor float64

@@ -35,6 +35,14 @@ func (s *Terms) RetryDelay(tries int) time.Duration {
 	return MinRetryDelay + s.Machine.N(maxRetryDelay-MinRetryDelay)
 }
 
+// ShortestRetryDelay returns the least duration that [Terms.RetryDelay] is known to return. It is always positive.
+func (s *Terms) ShortestRetryDelay() time.Duration {
+	if s.HasCustomDelays() {
+		return max(s.Redsync.ShortestDelay, 1)
+	}
+	return MinRetryDelay
+}
+
 // The pauses of WithPolling range from 1/3 to 5/3 of the interval, as redsync's 50 to 250 ms do around their mean.
 const shortestPauseShare = 3
 

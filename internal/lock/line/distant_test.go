@@ -78,6 +78,19 @@ func TestBusyLockRunsAtThePaceOfNearNodes(t *testing.T) {
 	}
 }
 
+// Notifications arrive long before a delay ends, so these clients do not poll.
+func TestBusyLockWithRetryDelaysRunsAtThePaceOfNearNodes(t *testing.T) {
+	const want = int(busyPeriod/(busyHold+2*nearTrip)) / 2
+	for _, processes := range []int{2, 3} {
+		locktest.Run(t, 3, func(w *locktest.World) {
+			got := busyTurns(w, processes, 1, locktest.WithTries(32), locktest.WithRetryDelay(50*time.Millisecond))
+			if got < want {
+				w.Errorf("%d processes: got %d turns, want at least %d", processes, got, want)
+			}
+		})
+	}
+}
+
 // Without a wait queue, a client tries one permit after the other.
 func TestTriesForPermitsDoNotWaitForTheDistantNode(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
@@ -104,20 +117,28 @@ func TestTriesForPermitsDoNotWaitForTheDistantNode(t *testing.T) {
 
 // Node 1 is free while the holder has the other keys. A newcomer asks that node just before the notified waiter does.
 func TestNewcomerDoesNotSplitTheVoteOfAHandoff(t *testing.T) {
-	locktest.Run(t, 3, func(w *locktest.World) {
-		first, newcomer := besideDistantNode(w), besideDistantNode(w)
-		w.Take(1)
-		holder := w.Lock()
-		w.WantErr(newcomer.NewMutex(locktest.Name, redlatch.WithMaxWait(time.Millisecond)).Lock(w.Context()), redlatch.ErrTaken)
-		g := w.StartLock(first.NewMutex(locktest.Name))
-		time.Sleep(3 * distantTrip)
-		w.Nodes[1].Ask(w.Context(), pool.Request{Op: pool.Release, Name: locktest.Name, Value: w.Nodes[1].Keys()[locktest.Name]})
-		w.Must(holder.Unlock(w.Context()))
-		w.StartLock(newcomer.NewMutex(locktest.Name))
-		w.WantWithin(3*nearTrip, func() { <-g.Done })
-		w.Shutdown(first)
-		w.Shutdown(newcomer)
-	})
+	for name, options := range map[string][]redlatch.Option{
+		"default": nil,
+		//lint:ignore SA1019 the deprecated option must keep working
+		"constant delay": {redlatch.WithRetryDelay(50 * time.Millisecond)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			locktest.Run(t, 3, func(w *locktest.World) {
+				first, newcomer := besideDistantNode(w), besideDistantNode(w)
+				w.Take(1)
+				holder := w.Lock()
+				w.WantErr(newcomer.NewMutex(locktest.Name, redlatch.WithMaxWait(time.Millisecond)).Lock(w.Context()), redlatch.ErrTaken)
+				g := w.StartLock(first.NewMutex(locktest.Name))
+				time.Sleep(3 * distantTrip)
+				w.Nodes[1].Ask(w.Context(), pool.Request{Op: pool.Release, Name: locktest.Name, Value: w.Nodes[1].Keys()[locktest.Name]})
+				w.Must(holder.Unlock(w.Context()))
+				w.StartLock(newcomer.NewMutex(locktest.Name, options...))
+				w.WantWithin(3*nearTrip, func() { <-g.Done })
+				w.Shutdown(first)
+				w.Shutdown(newcomer)
+			})
+		})
+	}
 }
 
 // The waiter has needed the distant node to find the lock taken. Only one near node notifies it, because the other one is free.

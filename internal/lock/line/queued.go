@@ -155,9 +155,11 @@ func (k *queued) acceptOrJoin(ctx context.Context, notices []notice, entry lease
 }
 
 // asksOften reports whether the client will repeat a refused request after a pause, instead of relying on notifications.
+// A client with its own retry delays does so only during a long turn. After a short turn, a notification arrives first.
 func (k *queued) asksOften(entry lease.Entry) bool {
 	listens := entry.Listens && k.line.subscriptions.possible()
-	return !listens || k.CustomDelays || k.line.releasedSilently(k.Name)
+	retries := k.CustomDelays && entry.Turn >= maxPoll
+	return !listens || retries || k.line.releasedSilently(k.Name)
 }
 
 // entry returns what the next request tells the wait queues about the client.

@@ -3,8 +3,6 @@ package line
 import (
 	"math"
 	"time"
-
-	"github.com/redlatch/redlatch/internal/lock/lease"
 )
 
 // paddingStep limits how much the padding grows with each try, because a single long round trip may have been a stall.
@@ -66,16 +64,12 @@ func (w *waiter) countTry(now time.Time) bool {
 	return w.tries.count(now)
 }
 
-// outlasts reports whether the call is sure to keep trying for longer than d. The user's delays can be of any length.
+// outlasts reports whether the call is sure to keep trying for longer than d.
 func (w *waiter) outlasts(d time.Duration) bool {
 	t := &w.tries
-	switch {
-	case time.Until(earliest(t.until, w.Span.deadline)) <= d:
-		return false
-	case w.CustomDelays:
-		return t.limit == math.MaxInt
-	}
-	return t.limit-t.current > int(d/lease.MinRetryDelay)
+	hasTime := time.Until(earliest(t.until, w.Span.deadline)) > d
+	hasTries := t.limit-t.current > int(d/w.lock.ShortestRetryDelay())
+	return hasTime && hasTries
 }
 
 // nextTry begins the retry delay if needed, and returns when the next try is due. The argument tells whether that try

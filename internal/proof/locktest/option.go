@@ -22,13 +22,13 @@ func WithTries(tries int) redlatch.Option {
 // WithRetryDelay sets how long Lock waits between two tries. If a node hands the lock to the client during this delay,
 // Lock stops waiting.
 func WithRetryDelay(delay time.Duration) redlatch.Option {
-	return WithRetryDelayFunc(func(int) time.Duration { return delay })
+	return Redsync(func(s *dropin.Settings) { s.Delay, s.ShortestDelay = func(int) time.Duration { return delay }, delay })
 }
 
 // WithRetryDelayFunc is like WithRetryDelay, but calls a function for each delay. The function receives the number of
 // tries so far.
 func WithRetryDelayFunc(delay func(tries int) time.Duration) redlatch.Option {
-	return Redsync(func(s *dropin.Settings) { s.Delay = delay })
+	return Redsync(func(s *dropin.Settings) { s.Delay, s.ShortestDelay = delay, 0 })
 }
 
 // WithTimeoutFactor sets a hard limit of factor times the expiry.
