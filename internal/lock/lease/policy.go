@@ -35,10 +35,10 @@ func (s *Terms) RetryDelay(tries int) time.Duration {
 	return MinRetryDelay + s.Machine.N(maxRetryDelay-MinRetryDelay)
 }
 
-// ShortestRetryDelay returns the least duration that [Terms.RetryDelay] is known to return. It is always positive.
+// ShortestRetryDelay returns the least duration that [Terms.RetryDelay] returns, or 0 if that is unknown.
 func (s *Terms) ShortestRetryDelay() time.Duration {
 	if s.HasCustomDelays() {
-		return max(s.Redsync.ShortestDelay, 1)
+		return s.Redsync.ShortestDelay
 	}
 	return MinRetryDelay
 }

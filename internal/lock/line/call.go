@@ -85,6 +85,7 @@ func (c *call) lockRules(budget Budget) waitRules {
 		Tries:           budget.Tries,
 		MaxWait:         budget.MaxWait,
 		CustomDelays:    k.HasCustomDelays(),
+		ShortestDelay:   k.ShortestRetryDelay(),
 		KeepsValue:      k.GeneratesValues(),
 		Readers:         readers,
 		YieldsToPollers: k.YieldsToPollers(),

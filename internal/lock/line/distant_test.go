@@ -224,6 +224,15 @@ func TestLateKeyGoesToTheHolder(t *testing.T) {
 	})
 }
 
+// If standbys kept a late key until their next requests, a few of them would never leave that key to the holder.
+func TestStandbyLeavesTheDistantKeyFree(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		p := besideDistantNode(w)
+		p.Links[0].Delay(6*time.Millisecond, 6*time.Millisecond)
+		wantFreeDistantNode(w, p.Locker, "a writer", 850)
+	})
+}
+
 // The holder lacks the distant node's key, and may need that node.
 func TestReadersAndPollingClientsReleaseLateKeysAtOnce(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -27,6 +27,7 @@ type inbox struct {
 	// asks the nodes. If one is full, further signals can be dropped, because the buffered ones cause a new request.
 	incoming chan notice
 	again    chan struct{} // signals that a subscription has begun or ended
+	news     chan struct{} // signals that a notice has arrived since the latest request, and leaves it in incoming
 }
 
 // listen registers the goroutine for the notifications about the given value, unless it is registered.
@@ -36,6 +37,7 @@ func (w *waiter) listen(ctx context.Context, value string) {
 	}
 	if w.incoming == nil {
 		w.incoming, w.again = make(chan notice, noticesPerNode*len(w.line.nodes.All)), make(chan struct{}, 1)
+		w.news = make(chan struct{}, 1)
 	}
 	w.listensAs = value
 	w.line.subscriptions.add(w.line.nodes.Scopes.Watch(ctx), w, value)
@@ -61,6 +63,9 @@ func (w *waiter) checkSubscriptions() {
 
 // takeNotices empties the inbox, and returns its contents.
 func (in *inbox) takeNotices() []notice {
+	if len(in.news) > 0 {
+		<-in.news
+	}
 	notices := in.notices
 	for len(in.incoming) > 0 {
 		notices = append(notices, <-in.incoming)
@@ -82,6 +87,7 @@ func (in *inbox) notify(n notice) {
 	case in.incoming <- n:
 	default:
 	}
+	signal(in.news)
 }
 
 // askAgain implements [notifiable]. Any goroutine may call it.

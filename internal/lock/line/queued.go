@@ -150,16 +150,7 @@ func (k *queued) acceptOrJoin(ctx context.Context, notices []notice, entry lease
 	if slices.ContainsFunc(notices, func(n notice) bool { return k.attempt.IsGrant(n.booking) }) {
 		return k.attempt.Accept(ctx)
 	}
-	last := k.tries.isLast()
-	return k.attempt.Join(ctx, k.timed(lease.Try{Decides: last, Polls: !last && k.asksOften(entry)}), entry)
-}
-
-// asksOften reports whether the client will repeat a refused request after a pause, instead of relying on notifications.
-// A client with its own retry delays does so only during a long turn. After a short turn, a notification arrives first.
-func (k *queued) asksOften(entry lease.Entry) bool {
-	listens := entry.Listens && k.line.subscriptions.possible()
-	retries := k.CustomDelays && entry.Turn >= maxPoll
-	return !listens || retries || k.line.releasedSilently(k.Name)
+	return k.attempt.Join(ctx, k.timed(lease.Try{Decides: k.tries.isLast()}), entry)
 }
 
 // entry returns what the next request tells the wait queues about the client.
@@ -185,7 +176,7 @@ func (k *queued) observe(ctx context.Context, listens bool) {
 	o := &k.last
 	asked := time.Now().Add(-o.Elapsed)
 	k.line.recordPoller(k.Name, k.YieldsToPollers, &o.Tally)
-	k.attempt.WaitForRest(ctx, o) // the nodes that have not answered yet may have granted the lock
+	k.attempt.WaitForRest(ctx, o, k.news) // the nodes that have not answered yet may have granted the lock
 	k.checkSubscriptions()
 	k.view = k.line.newView(&o.Tally, time.Now())
 	k.view.asked = asked

@@ -17,6 +17,8 @@ type waitRules struct {
 	// queue sends a request after each delay instead of relying on notifications from the nodes.
 	CustomDelays bool
 
+	ShortestDelay time.Duration // between two tries; 0 if unknown
+
 	// KeepsValue means that a new attempt may receive the same value again. The call then never gives up its seat,
 	// because a request to leave the wait queues could arrive late, and release the lock of the new attempt.
 	KeepsValue bool

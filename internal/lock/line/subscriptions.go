@@ -90,15 +90,6 @@ func (s *subscriptions) refused() bool {
 	return s.nodes.Rule.Judge(votes) == quorum.Lost
 }
 
-// possible reports whether a quorum can notify the process, even if the subscriptions have not begun yet.
-func (s *subscriptions) possible() bool {
-	var votes quorum.Votes
-	for i, c := range s.clients {
-		votes.Cast(i, s.nodes.All[i].Listens && !c.subscriber.refused())
-	}
-	return s.nodes.Rule.Judge(votes) == quorum.Won
-}
-
 // lost is called when node i has reported that it has no subscription to the inbox.
 func (s *subscriptions) lost(i int) {
 	s.mu.Lock()

@@ -68,7 +68,7 @@ func (w *waiter) countTry(now time.Time) bool {
 func (w *waiter) outlasts(d time.Duration) bool {
 	t := &w.tries
 	hasTime := time.Until(earliest(t.until, w.Span.deadline)) > d
-	hasTries := t.limit-t.current > int(d/w.lock.ShortestRetryDelay())
+	hasTries := t.limit-t.current > int(d/max(w.ShortestDelay, 1))
 	return hasTime && hasTries
 }
 

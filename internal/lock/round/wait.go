@@ -41,10 +41,22 @@ func (r *Round) distantNodes(t *Tally) quorum.Set {
 // time, or when ctx ends. Callers use the additional answers to list every node in an error, or to check that a release
 // has succeeded.
 func (r *Round) WaitForRemaining(ctx context.Context, t *Tally, until time.Time) {
+	r.collect(ctx, t, until, nil)
+}
+
+// WaitForDistant is like WaitForRemaining, but includes the distant nodes, and so does the cleanup after it. A signal from
+// notified ends the wait.
+func (r *Round) WaitForDistant(ctx context.Context, t *Tally, until time.Time, notified <-chan struct{}) {
+	t.distant = 0
+	r.collect(ctx, t, until, notified)
+}
+
+// collect counts answers until t is complete, the given time has come, ctx has ended, or stop delivers a signal.
+func (r *Round) collect(ctx context.Context, t *Tally, until time.Time, stop <-chan struct{}) {
 	r.timer.Reset(time.Until(until))
 	defer r.timer.Stop()
 	for !t.complete() && (len(r.answers) > 0 || time.Now().Before(until)) {
-		a, why := r.next(ctx)
+		a, why := r.nextUnless(ctx, stop)
 		switch {
 		case why != answered:
 			return
@@ -91,7 +103,10 @@ const (
 
 // next waits until an answer arrives, the timer fires, or ctx ends. If an answer has already arrived, next returns this
 // answer at once.
-func (r *Round) next(ctx context.Context) (nodeAnswer, wakeUp) {
+func (r *Round) next(ctx context.Context) (nodeAnswer, wakeUp) { return r.nextUnless(ctx, nil) }
+
+// nextUnless is like next, but treats a signal from stop like the end of ctx.
+func (r *Round) nextUnless(ctx context.Context, stop <-chan struct{}) (nodeAnswer, wakeUp) {
 	select {
 	case a := <-r.answers:
 		return a, answered
@@ -103,6 +118,8 @@ func (r *Round) next(ctx context.Context) (nodeAnswer, wakeUp) {
 	case <-r.timer.C:
 		return nodeAnswer{}, timedOut
 	case <-ctx.Done():
+		return nodeAnswer{}, ended
+	case <-stop:
 		return nodeAnswer{}, ended
 	}
 }
