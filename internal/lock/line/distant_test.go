@@ -224,6 +224,21 @@ func TestLateKeyGoesToTheHolder(t *testing.T) {
 	})
 }
 
+// The subscription of a process begins during its first request, so the nodes notify it only after its second one.
+func TestNewSubscriptionEndsTheWaitForTheDistantNode(t *testing.T) {
+	for range 50 { // the subscription can also begin before the request
+		locktest.Run(t, 3, func(w *locktest.World) {
+			p := besideDistantNode(w)
+			holder := w.Lock()
+			g := w.StartLock(p.NewMutex(locktest.Name))
+			time.Sleep(4 * nearTrip)
+			w.Must(holder.Unlock(w.Context()))
+			w.WantWithin(3*nearTrip, func() { <-g.Done })
+			w.Shutdown(p)
+		})
+	}
+}
+
 // If standbys kept a late key until their next requests, a few of them would never leave that key to the holder.
 func TestStandbyLeavesTheDistantKeyFree(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {

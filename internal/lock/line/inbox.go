@@ -27,7 +27,7 @@ type inbox struct {
 	// asks the nodes. If one is full, further signals can be dropped, because the buffered ones cause a new request.
 	incoming chan notice
 	again    chan struct{} // signals that a subscription has begun or ended
-	news     chan struct{} // signals that a notice has arrived since the latest request, and leaves it in incoming
+	news     chan struct{} // signals that incoming or again has received something since the latest request
 }
 
 // listen registers the goroutine for the notifications about the given value, unless it is registered.
@@ -91,4 +91,7 @@ func (in *inbox) notify(n notice) {
 }
 
 // askAgain implements [notifiable]. Any goroutine may call it.
-func (in *inbox) askAgain() { signal(in.again) }
+func (in *inbox) askAgain() {
+	signal(in.again)
+	signal(in.news)
+}

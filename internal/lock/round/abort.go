@@ -12,8 +12,9 @@ import (
 )
 
 // Abort cleans up after a failed attempt to acquire the lock. It sends the release q to every node that may have the key
-// or a queue entry, even if the caller's context has ended. If c has lanes, Abort waits for the near nodes until the
-// given time, or until ctx ends. A call that fails then waits for the rest with [scope.WaitForCleanup].
+// or a queue entry, even if the caller's context has ended. If c has lanes, Abort waits until the given time, or
+// until ctx ends, except for the nodes that are distant in acquired. A call that fails then waits for the rest
+// with [scope.WaitForCleanup].
 func (ns *Nodes) Abort(ctx context.Context, c *Claim, q request.Spec, acquired *Tally, until time.Time) {
 	c.releaseStrays(ctx, q)
 	if c.Lanes == nil {
