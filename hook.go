@@ -273,7 +273,11 @@ func (m *Mutex) reportNode(ctx context.Context, i int, op pool.Op, err error) {
 		}
 		m.notify(health.NewContext(scope.Caller(ctx), &n.Health), e)
 	})
-	if observe := m.terms.Redsync.Observe; observe != nil {
+	switch observe := m.terms.Redsync.Observe; {
+	case observe == nil:
+	case op == health.UnwritableAcquire && err == nil:
+		observe(i, nil)
+	default:
 		observe(i, n.Failure())
 	}
 }

@@ -481,7 +481,11 @@ func matchesQueue(a Answer, sent []exchange) bool {
 	if len(reply) == 7 { // the last field is the time of arrival, for bookings
 		reply = reply[:6]
 	}
-	return len(reply) == 6 && reply[2] == int64(a.Place) && reply[3] == a.Owner && reply[4] == a.Next
+	place := int64(a.Place)
+	if a.Unwritable {
+		place += unwritable
+	}
+	return len(reply) == 6 && reply[2] == place && reply[3] == a.Owner && reply[4] == a.Next
 }
 
 // lastTTL returns the time to live in the last reply, or 0 if the reply contains none.

@@ -28,7 +28,7 @@ func (s *store) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) 
 		return pool.Answer{}, err
 	}
 	if req.Wait && entry.Held { // wait.lua reports the holder, but cannot add the client to the queue
-		return pool.Answer{State: pool.Other, TTL: entry.TTL, Owner: entry.Value}, nil
+		return pool.Answer{State: pool.Other, TTL: entry.TTL, Owner: entry.Value, Unwritable: true}, nil
 	}
 	return pool.Answer{}, errFull
 }

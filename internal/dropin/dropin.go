@@ -92,6 +92,7 @@ type Settings struct {
 
 	// Observe, unless nil, receives the current failure of a node, or nil, after each request to the node. Unlike the
 	// hooks, it also learns that a failing node now fails for another reason. It is called only if the mutex has hooks.
+	// A full node that reports the lock as taken has no failure here, because the node can recover before the lock is free.
 	Observe func(node int, failure error)
 }
 

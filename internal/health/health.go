@@ -4,6 +4,7 @@ package health
 
 import (
 	"errors"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +16,17 @@ import (
 // ErrNoVote indicates that a node's vote does not count. Such a node has served a request, but does not support a
 // feature that the request requires, such as a fencing token.
 var ErrNoVote = errors.New("the vote of this server does not count")
+
+// UnwritableAcquire stands for an acquire whose answer has [pool.Answer.Unwritable]. No request has this operation.
+const UnwritableAcquire pool.Op = math.MaxUint8
+
+// Served returns the operation to record if a server's answer to op is a.
+func Served(op pool.Op, a pool.Answer) pool.Op {
+	if a.Unwritable {
+		return UnwritableAcquire
+	}
+	return op
+}
 
 // A State records whether a server fails. The zero value is a server that works. A State is safe for concurrent use.
 type State struct {
@@ -67,7 +79,7 @@ func (s *State) showsRecovery(served pool.Op) bool {
 		return true
 	case served == pool.Release:
 		return s.acquired // a whole turn has worked, and the program might never repeat the refused operation
-	case served == pool.Check: // it writes nothing
+	case served == pool.Check, served == UnwritableAcquire: // they write nothing
 		return false
 	}
 	return stopsWrites(s.err)

@@ -24,6 +24,9 @@ func TestRecovery(t *testing.T) {
 		{pool.Check, reply("NOPERM"), []pool.Op{pool.Acquire, pool.Release}},
 		{pool.Release, reply("NOPERM"), []pool.Op{pool.Acquire, pool.Acquire, pool.Release}},
 		{pool.Acquire, reply("OOM"), []pool.Op{pool.Extend, pool.Release, pool.Acquire}},
+		{pool.Acquire, reply("OOM"), []pool.Op{health.UnwritableAcquire, pool.Release, pool.Acquire}},
+		{pool.Extend, reply("MISCONF"), []pool.Op{health.UnwritableAcquire, pool.Extend}},
+		{pool.Acquire, pool.ErrNoAnswer, []pool.Op{health.UnwritableAcquire}},
 		{pool.Acquire, health.ErrNoVote, []pool.Op{pool.Extend, pool.Release, pool.Acquire}},
 	} {
 		var s health.State

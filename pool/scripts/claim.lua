@@ -20,4 +20,4 @@ if set and not set.err then
 	return { 1, 0, 0, owner or '', '', 1 }
 end
 local ttl = redis.pcall('PTTL', KEYS[1])
-return { 0, type(ttl) == 'number' and ttl or -2, 0, owner or '', '', 1 }
+return { 0, type(ttl) == 'number' and ttl or -2, set and -2 or 0, owner or '', '', 1 } -- set is an error, or false

@@ -28,7 +28,8 @@
 --   ttl     the time to live of a key that was found, in milliseconds: -1 if it never expires, -2 if
 --           the user may not run PTTL
 --   place   the client's place in the queue: 1 if it is notified of the next release. -1 if the client
---           has just joined, or has acquired the lock. 0 if the server keeps no queue.
+--           has just joined, or has acquired the lock. 0 if the server keeps no queue. -2 if the server
+--           has also refused to set the key, as a full server does.
 --   owner   the value that the script has found in the key: the client's own if the lock was handed
 --           to the client, and empty if the lock was free
 --   next    the first member of the queue, or empty
@@ -94,7 +95,7 @@ local now = redis.pcall('TIME')
 local me = (listens and ARGV[3] or '') .. ' ' .. value
 local joined = queue and now[1] and redis.pcall('ZADD', queue, 'NX', now[1] * 1000000 + now[2] - ARGV[4], me)
 if type(joined) ~= 'number' then
-	return { 0, ttl, 0, owner or '', '', heard }
+	return { 0, ttl, set and -2 or 0, owner or '', '', heard } -- set is an error, or false
 end
 local lasts = redis.pcall('PTTL', queue)
 if type(lasts) ~= 'number' or lasts < tonumber(ARGV[5]) then

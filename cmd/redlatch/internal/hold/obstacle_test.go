@@ -191,3 +191,38 @@ func TestFailedServerIsNamedIfOneKeyBlocksTheLock(t *testing.T) {
 		}
 	}
 }
+
+// A fullServer answers as the scripts do on a server whose memory is full.
+type fullServer struct{ *fakeServer }
+
+func (s fullServer) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	if req.Op != pool.Acquire {
+		return s.fakeServer.Ask(ctx, req)
+	}
+	if e, _ := s.node.Read(ctx, req); req.Wait && e.Held {
+		return pool.Answer{State: pool.Other, TTL: e.TTL, Owner: e.Value, Unwritable: true}, nil
+	}
+	return pool.Answer{}, &pool.ServerError{Message: "OOM command not allowed"}
+}
+
+// A full server can recover before the holder has finished, so it ends the wait only for a free lock.
+func TestWaitsOnFullServerWhileTheLockIsTaken(t *testing.T) {
+	for _, test := range []struct {
+		heldFor time.Duration
+		permits int
+		want    error
+	}{
+		{time.Hour, 1, context.DeadlineExceeded},
+		{time.Minute, 1, ErrNoQuorum},
+		{time.Hour, 2, ErrNoQuorum},
+	} {
+		_, err := waitOn(t, "a:1", func(c *Config, all []*fakeServer) {
+			all[0].node.Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: c.Name, Value: "another", Expiry: test.heldFor})
+			c.Permits = test.permits
+			c.Servers.Servers[0].Pool = fullServer{all[0]}
+		})
+		if !errors.Is(err, test.want) {
+			t.Errorf("%+v: got %v", test, err)
+		}
+	}
+}
