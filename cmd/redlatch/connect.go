@@ -42,7 +42,11 @@ It takes the password from the URL in a variable, from --password-file, from
 REDLATCH_PASSWORD or from REDLATCH_PASSWORD_FILE, in this order. Line breaks at
 the end of the file are ignored. If a server rejects the password, redlatch
 retries without a byte order mark (decoding UTF-16), surrounding spaces or
-quotes. Each rejected attempt appears in the server's ACL LOG.`
+quotes. Each rejected attempt appears in the server's ACL LOG.
+
+Redlatch reads a regular password file again for each new connection, so you
+can rotate the password while a command runs. If the file is unreadable or
+empty, or the server rejects its password, redlatch uses the last password.`
 
 // A connection contains the flags for the servers, their passwords and certificates, and the node timeout.
 // If a flag is not set, its environment variable is used. Warnings go to the output of the flag set.
@@ -160,33 +164,30 @@ func (c *connection) nodeTimeout() (time.Duration, error) {
 	return time.Duration(timeout), nil
 }
 
-// password returns the password for servers whose URL has none. The flag takes precedence over REDLATCH_PASSWORD, and
-// that variable over REDLATCH_PASSWORD_FILE.
-func (c *connection) password() (string, error) {
-	password, file := os.Getenv("REDLATCH_PASSWORD"), c.value("password-file")
+// password returns the password for servers whose URL has none, and the file from which it was read, if any. The flag takes
+// precedence over REDLATCH_PASSWORD, and that variable over REDLATCH_PASSWORD_FILE.
+func (c *connection) password() (password, file string, err error) {
+	password, file = os.Getenv("REDLATCH_PASSWORD"), c.value("password-file")
 	if file == "" {
-		return password, nil
+		return password, "", nil
 	}
 	if password != "" && !c.flags.Changed("password-file") {
 		if !containsPassword(file, password) {
 			c.warn("REDLATCH_PASSWORD_FILE is ignored, because REDLATCH_PASSWORD is set: unset one of them")
 		}
-		return password, nil
+		return password, "", nil
 	}
-	password, err := servers.ReadPassword(file)
+	password, err = servers.ReadPassword(file)
 	if err == nil && servers.Trim(password) == "" {
 		c.warn("the file of " + c.source("password-file") + " is empty: write the password to it")
 	}
-	return password, flagError(c.source("password-file"), err)
+	return password, file, flagError(c.source("password-file"), err)
 }
 
 // containsPassword reports whether a regular file contains the password. It does not read from a pipe.
 func containsPassword(file, password string) bool {
-	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
-		return false
-	}
-	saved, err := servers.ReadPassword(file)
-	return err == nil && servers.Trim(saved) == servers.Trim(password)
+	saved := servers.PeekPassword(file)
+	return saved != "" && servers.Trim(saved) == servers.Trim(password)
 }
 
 // open returns the configuration of the servers, and does not connect to them. If a flag is invalid, the error is a
@@ -198,7 +199,7 @@ func (c *connection) open() (*servers.Configuration, error) {
 		return nil, err
 	}
 	access := servers.Access{CA: c.value("cacert"), Certificate: c.value("cert"), Key: c.value("key"), Source: c.source, Warn: c.warn}
-	if access.Password, err = c.password(); err != nil {
+	if access.Password, access.PasswordFile, err = c.password(); err != nil {
 		return nil, err
 	}
 	if access.NodeTimeout, err = c.nodeTimeout(); err != nil {

@@ -16,6 +16,10 @@ import (
 type Access struct {
 	Password string // the password for servers whose address contains none
 
+	// PasswordFile is the file from which Password was read, or "". If it is a regular file, each new connection reads it
+	// again.
+	PasswordFile string
+
 	// OnCommandLine means that the addresses come from the command line. [New] then rejects addresses that contain a
 	// password, because all users of the machine can read the command line.
 	OnCommandLine bool
@@ -79,7 +83,7 @@ func (a Access) server(address address) (*Server, error) {
 	s := &Server{options: &redis.UniversalOptions{}, plainRemedy: a.plainRemedy(address)}
 	r.location(s.options)
 	s.Name = nameOf(s.options)
-	r.credentials(s.options, a.Password)
+	r.credentials(s.options, a)
 	r.timeouts(s.options)
 	r.protocol(s.options)
 	if s.clientName = r.take("client_name"); s.clientName != "" {

@@ -26,6 +26,7 @@ type diagnosis struct {
 	encrypted           bool
 	plainRemedy         string // see Access.plainRemedy
 
+	login      login
 	answered   atomic.Bool // the server has sent a reply
 	isSentinel atomic.Bool // according to the reply to HELLO
 }
@@ -43,7 +44,7 @@ func (d *diagnosis) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
 		var err error
 		if hasPassword(cmd) {
-			err = logIn(ctx, cmd, next)
+			err = d.login.send(ctx, cmd, next)
 		} else {
 			err = next(ctx, cmd)
 		}

@@ -2,9 +2,11 @@ package servers
 
 import (
 	"context"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -14,6 +16,32 @@ import (
 func ReadPassword(file string) (string, error) {
 	text, err := readFile(file)
 	return strings.TrimRight(text, "\r\n"), err
+}
+
+// PeekPassword is like [ReadPassword], but returns "" after an error, or if the file is not regular. A pipe can be read
+// only once.
+func PeekPassword(file string) string {
+	if info, err := os.Stat(fileName(file)); err != nil || !info.Mode().IsRegular() {
+		return ""
+	}
+	password, err := ReadPassword(file)
+	if err != nil {
+		return ""
+	}
+	return password
+}
+
+// fileCredentials returns a provider of credentials that reads the password from a file. While the file is unreadable or
+// empty, as it can be during an update, the provider returns the last password, beginning with first.
+func fileCredentials(user, first, file string) func() (user, password string) {
+	var last atomic.Pointer[string]
+	last.Store(&first)
+	return func() (string, string) {
+		if password := PeekPassword(file); Trim(password) != "" {
+			last.Store(&password)
+		}
+		return user, *last.Load()
+	}
 }
 
 // passwordSetting matches the beginning of a password in a URL's parameters, or in the connection string of another client.
@@ -50,19 +78,35 @@ func otherReadings(password string) []string {
 	return slices.DeleteFunc(readings[1:], func(reading string) bool { return reading == "" })
 }
 
-// logIn sends a command that ends in a password. Only if the server rejects the password as it is, logIn tries the
-// [otherReadings].
-func logIn(ctx context.Context, cmd redis.Cmder, send redis.ProcessHook) error {
+// A login sends the passwords for one server. It is safe for concurrent use.
+type login struct {
+	accepted atomic.Pointer[string] // the password that the server has accepted last, or nil
+}
+
+// candidates returns the passwords to try, in order: the password as it is, its [otherReadings], and the accepted one. A
+// password file can change before the server knows the new password.
+func (l *login) candidates(password string) []string {
+	all := append([]string{password}, otherReadings(password)...)
+	if accepted := l.accepted.Load(); accepted != nil && !slices.Contains(all, *accepted) {
+		all = append(all, *accepted)
+	}
+	return all
+}
+
+// send sends a command that ends in a password. It tries the next candidate only if the server rejects the password.
+func (l *login) send(ctx context.Context, cmd redis.Cmder, next redis.ProcessHook) (err error) {
 	args := cmd.Args()
 	password, _ := args[len(args)-1].(string)
-	err := send(ctx, cmd)
-	for _, reading := range otherReadings(password) {
+	for _, candidate := range l.candidates(password) {
+		args[len(args)-1] = candidate
+		cmd.SetErr(nil)
+		err = next(ctx, cmd)
+		if err == nil {
+			l.accepted.Store(&candidate)
+		}
 		if !isWrongPassword(err) {
 			break
 		}
-		args[len(args)-1] = reading
-		cmd.SetErr(nil)
-		err = send(ctx, cmd)
 	}
 	switch {
 	case isWrongPassword(err) && strings.ContainsAny(Trim(decode(password)), "\r\n"):

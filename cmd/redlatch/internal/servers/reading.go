@@ -78,10 +78,14 @@ func (r *reading) location(o *redis.UniversalOptions) {
 }
 
 // credentials reads the users and the passwords.
-func (r *reading) credentials(o *redis.UniversalOptions, defaultPassword string) {
+func (r *reading) credentials(o *redis.UniversalOptions, access Access) {
 	password, _ := r.url.User.Password()
 	o.Username = cmp.Or(r.url.User.Username(), r.take("username"))
-	o.Password = cmp.Or(password, r.take("password"), defaultPassword)
+	password = cmp.Or(password, r.take("password"))
+	o.Password = cmp.Or(password, access.Password)
+	if password == "" && access.PasswordFile != "" {
+		o.CredentialsProvider = fileCredentials(o.Username, access.Password, access.PasswordFile)
+	}
 	if o.Username != "" && o.Username != "default" && o.Password == "" { // this name might be a password, as in redis-cli
 		r.warn("the user in the URL is ignored without a password: use --password-file, or redis://user:password@host in REDLATCH_REDIS")
 	}

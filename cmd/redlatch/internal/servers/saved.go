@@ -63,11 +63,8 @@ const maxFileSize = 16 << 20
 // readFile returns the content of a file with a password, a key or certificates. A user might have passed the secret in
 // place of the name, so an error contains the name only if the file or its directory exists.
 func readFile(name string) (string, error) {
+	name = fileName(name)
 	file, err := os.Open(name)
-	if trimmed := Trim(name); errors.Is(err, fs.ErrNotExist) && trimmed != name {
-		name = trimmed
-		file, err = os.Open(name)
-	}
 	if failed := new(fs.PathError); errors.As(err, &failed) {
 		if isPath(name) {
 			return "", fmt.Errorf("open %s: %w", display.Text(name), failed.Err)
@@ -80,6 +77,14 @@ func readFile(name string) (string, error) {
 		return "", fmt.Errorf("%s is larger than %d MiB: use another file", display.Text(name), maxFileSize>>20)
 	}
 	return string(text), err
+}
+
+// fileName returns name, or the result of [Trim] if no file has that name.
+func fileName(name string) string {
+	if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
+		return Trim(name)
+	}
+	return name
 }
 
 // isPath reports whether name is an existing file, or is in an existing directory that a password would not name.

@@ -1,0 +1,53 @@
+//go:build unix
+
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"github.com/alicebob/miniredis/v2"
+	miniserver "github.com/alicebob/miniredis/v2/server"
+)
+
+// The password changes at the first command after the login, and the server closes that connection.
+func TestPasswordFileIsReadAgain(t *testing.T) {
+	t.Parallel()
+	server, file := miniredis.RunT(t), filepath.Join(t.TempDir(), "password")
+	rotate := func(password string) {
+		if err := os.WriteFile(file, []byte(password), 0o600); err != nil {
+			t.Error(err)
+		}
+		server.RequireAuth(password)
+	}
+	rotate("first")
+	first := make(chan bool, 1)
+	first <- true
+	close(first)
+	server.Server().SetPreHook(func(peer *miniserver.Peer, command string, _ ...string) bool {
+		if command != "EVALSHA" || !<-first {
+			return false
+		}
+		rotate("second")
+		peer.Close()
+		return true
+	})
+	outputOf(t, 0, "status", "--redis", server.Addr(), "--password-file", file, "job")
+	if <-first {
+		t.Error("the password has not changed")
+	}
+}
+
+// Opening the pipe again would block for ever.
+func TestPasswordPipeIsReadOnce(t *testing.T) {
+	t.Parallel()
+	server, pipe := miniredis.RunT(t), filepath.Join(t.TempDir(), "pipe")
+	server.RequireAuth("Secret")
+	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	go os.WriteFile(pipe, []byte("Secret\n"), 0o600) // if this fails, so does the command
+	outputOf(t, 0, "status", "--redis", server.Addr(), "--password-file", pipe, "job")
+}
