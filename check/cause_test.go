@@ -53,6 +53,7 @@ func TestCheckInStyle(t *testing.T) {
 		`error #2: clients cannot use the lock "WithRestartGuard": OOM no; is down: false`,
 		"error #0: the server does not answer: WithRestartGuard is down for 90s; is down: true",
 		"warning #1: the server stores nothing on disk: a restart loses every lock; use GUARD(8 seconds) or longer",
+		"warning #0: the check cannot see clients",
 		"note if a rare second holder",
 	}
 	if !slices.EqualFunc(got, want, strings.HasPrefix) {

@@ -401,6 +401,9 @@ notifications   yes               yes
 fencing tokens  yes               yes
 restart guard   yes               yes
 
+name: the random name by which clients with several servers identify a server; "none" until such a client uses it
+log:  whether the server writes each change to its append-only file (the settings appendonly and appendfsync)
+
 clients use                               which is     registered on
 joint(majority(#0),majority(#0,#1,cccc))  unknown      #0
 majority(#0)                              conflicting  #0
@@ -410,9 +413,10 @@ error    clients use majority(#0), registered on #0, which conflicts with majori
 warning  #0 #1: the server stores nothing on disk: a restart loses every lock; use WithRestartGuard(8s) or longer
 warning  #1: with maxmemory-policy allkeys-lru, the server may evict locks when its memory is full: set it to noeviction, and keep other data elsewhere; until then, use WithStartDelay(8s) or longer
 warning  #2: the server does not answer: connection refused
+warning  #2: the check cannot see clients that started while this server was down: verify which lists of servers are deployed
 note     #1: the server's clock is 3.2s behind the clock of this machine: that does not affect when locks expire
 note     #0: the server's clock is 3.2s ahead of that of #1: after a loss of data, fencing tokens may go backwards; synchronize the clocks
-note     clients use joint(majority(#0),majority(#0,#1,cccc)), registered on #0, which may name these servers by earlier names: check again in five minutes
+note     clients use joint(majority(#0),majority(#0,#1,cccc)), registered on #0, which might conflict with majority(#0,#1,#2): the check cannot recognize a server in that list if the server is down, new or recently emptied; make sure that those clients use the same servers, or follow the steps in https://github.com/redlatch/redlatch/blob/main/docs/redlock.md
 note     this version cannot read the configuration "what?", registered on #0: check with the version that its clients use
 note     if a rare second holder does no harm, locks need no protection; the start delay suits leaders, cron jobs and migrations, and short locks can use the restart guard or fencing tokens: see https://github.com/redlatch/redlatch/blob/main/docs/operating.md#choosing-a-protection
 

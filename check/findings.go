@@ -186,6 +186,9 @@ func (f *finder) quorum() {
 			s, does = SeverityError, "refuses this client"
 		}
 		f.add(s, i, "the server %s: %s%v", does, n.Error, advice)
+		if !permanent && len(f.report.Nodes) > 1 { // a client registers only after it has learned the names of all its nodes
+			f.add(SeverityWarning, i, "the check cannot see clients that started while this server was down: verify which lists of servers are deployed")
+		}
 	}
 	if nodes := len(f.report.Nodes); nodes%2 == 0 && f.setup.Rule.Plain() {
 		f.add(SeverityNote, -1, "%d servers tolerate no more failures than %d: add one, or remove one", nodes, nodes-1)
@@ -204,7 +207,7 @@ func (f *finder) configurations() {
 				f.add(SeverityNote, -1, "this version cannot read the configuration %s, registered on #%d: check with the version that its clients use", c.Text, c.Nodes[0])
 				continue
 			}
-			f.add(SeverityNote, -1, "clients use %s, registered on #%d, which may name these servers by earlier names: check again in five minutes", c.Text, c.Nodes[0])
+			f.add(SeverityNote, -1, "clients use %s, registered on #%d, which might conflict with %s: the check cannot recognize a server in that list if the server is down, new or recently emptied; make sure that those clients use the same servers, or follow the steps in https://github.com/redlatch/redlatch/blob/main/docs/redlock.md", c.Text, c.Nodes[0], f.report.Configuration)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"errors"
 	"regexp"
 	"strings"
 
@@ -61,6 +62,9 @@ func (n *NodeReport) remedy() (a advice, permanent bool) {
 	if a, permanent = remedyOf(n.err); a.text == "" { // the pool may have returned an error reply as a plain error
 		a, permanent = remedy(n.Error)
 		a.err = n.err
+	}
+	if a.text == "" && n.neverReplied && errors.Is(n.err, pool.ErrClosed) {
+		a.text = "if the server requires TLS, turn TLS on in the client"
 	}
 	return a, permanent
 }

@@ -13,6 +13,12 @@ import (
 // columns is the maximum number of nodes in one table.
 const columns = 5
 
+// legend explains the rows of nodeTable whose names are not enough.
+const legend = `name: the random name by which clients with several servers identify a server; "none" until such a client uses it
+log:  whether the server writes each change to its append-only file (the settings appendonly and appendfsync)
+
+`
+
 // String formats the report: tables of the nodes, the registered configurations, the findings, and the conclusion.
 func (r Report) String() string {
 	var b strings.Builder
@@ -22,6 +28,9 @@ func (r Report) String() string {
 	for from := 0; from < len(r.Nodes); from += columns {
 		writeTable(&b, nodeTable(r.Nodes[from:min(from+columns, len(r.Nodes))]))
 		b.WriteByte('\n')
+	}
+	if len(r.Nodes) > 0 {
+		b.WriteString(legend)
 	}
 	if len(r.Others) > 0 {
 		rows := [][]string{{"clients use", "which is", "registered on"}}
