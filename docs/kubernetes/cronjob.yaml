@@ -29,7 +29,9 @@ spec:
                 - run
                 - --min-hold=12h # after a success, keep the lock for half the period
                 - --conflict-exit-code=0 # succeed if another cluster runs the script, or has run it
-                - --wait=40s # longer than --expiry; with -n, a retry would skip the night if a killed pod has left the lock
+                # A retry must outwait the lock of an evicted pod, or it would succeed without the work. That lock can last
+                # for terminationGracePeriodSeconds plus --expiry, which is 30 s by default.
+                - --wait=70s
                 - --max-hold=2h
                 - nightly-report
                 - --

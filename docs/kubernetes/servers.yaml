@@ -1,11 +1,14 @@
 # This manifest starts three independent servers for locks, each in its own zone. Clients must use all three servers:
 # locks-0.locks:6379,locks-1.locks:6379,locks-2.locks:6379
+#
+# It has not run on a real cluster. See "Kubernetes" in docs/redlock.md, which also has advice for a new installation.
 apiVersion: v1
 kind: Service
 metadata:
   name: locks
 spec:
   clusterIP: None # gives each server its own DNS name, because clients connect to every server
+  publishNotReadyAddresses: true # clients must use a restarted server while it does not count as ready yet
   selector:
     app: locks
   ports:
@@ -18,7 +21,6 @@ metadata:
 spec:
   serviceName: locks
   replicas: 3
-  minReadySeconds: 60 # the pause before the next server is updated; must not be shorter than WithRestartGuard
   selector:
     matchLabels:
       app: locks
@@ -41,8 +43,11 @@ spec:
           ports:
             - containerPort: 6379
           readinessProbe:
+            # This delay is the pause before a drain or an update stops the next server. It must cover the cache of the
+            # cluster's DNS (usually 30 s), your restart guard, and your longest expiry.
+            initialDelaySeconds: 90
             exec:
-              command: [valkey-cli, ping]
+              command: [valkey-cli, -e, ping] # without -e, the probe would pass while the server loads its data
           resources:
             requests: {cpu: 100m, memory: 150Mi}
             limits: {memory: 250Mi} # no CPU limit, because a slow server delays all clients
@@ -58,7 +63,7 @@ spec:
           requests:
             storage: 1Gi
 ---
-# When Kubernetes drains machines, it stops only one of the servers at a time.
+# When Kubernetes drains machines, it stops a server only while both others are ready. It ignores minReadySeconds then.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redlatch/redlatch/integration/internal/admin"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool"
@@ -65,4 +66,20 @@ func TestPreviousBehindSentinelAndInCluster(t *testing.T) {
 			s.wantCheck(1, part, "", "--cacert", s.trusted, "--redis", next.TLSAddr(), "--previous", previous, name)
 		}
 	}
+}
+
+// In a moving slot, an exact name is found on either master. For a prefix, the report says what the check can miss.
+func TestPreviousWhileASlotMoves(t *testing.T) {
+	suite.SkipIfShort(t)
+	s := newTLSSite(t)
+	next := s.start("127.0.0.1", servers.Local{})
+	cluster := []*servers.Server{s.start("127.0.0.1", servers.Local{Cluster: true}), s.start("127.0.0.1", servers.Local{Cluster: true})}
+	s.must(servers.FormCluster(cluster))
+	admin.Do(t, cluster[0], "SET", "job", "value", "EX", 3600)
+	slot := admin.Do(t, cluster[0], "CLUSTER", "KEYSLOT", "job").(int64)
+	lists := []string{"--redis", next.Addr(), "--previous", "redis://" + cluster[0].Addr() + "?cluster=true"}
+	s.must(cluster[0].MoveSlot(int(slot), cluster[1], 1, func() {
+		s.wantCheck(1, `the lock "job" is held`, "", append(lists, "job")...)
+		s.wantCheck(0, "move no slots during this check", "", append(lists, "other*")...)
+	}))
 }

@@ -13,11 +13,17 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/redlatch/redlatch/integration/internal/admin"
+	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 )
+
+// commandExpiry is the default of --expiry.
+const commandExpiry = 30 * time.Second
 
 // manifest returns the object of the given kind from a file in docs/kubernetes.
 func manifest[T any](t *testing.T, file, kind string) (object T) {
@@ -50,6 +56,64 @@ func TestMigrationUsesServersOfManifest(t *testing.T) {
 	}
 }
 
+// A disruption budget allows the next eviction as soon as a pod is ready. By then, clients must have found the server, its
+// guard must have ended, and each holder must have renewed its lock.
+func TestServersPauseBetweenEvictions(t *testing.T) {
+	const dnsCache, guard = 30 * time.Second, commandExpiry
+	probe := manifest[appsv1.StatefulSet](t, "servers.yaml", "StatefulSet").Spec.Template.Spec.Containers[0].ReadinessProbe
+	if got, want := time.Duration(probe.InitialDelaySeconds)*time.Second, dnsCache+guard+commandExpiry; got < want {
+		t.Errorf("got a pod that is ready after %v, want at least %v", got, want)
+	}
+	if !manifest[corev1.Service](t, "servers.yaml", "Service").Spec.PublishNotReadyAddresses {
+		t.Error("got no DNS name for a pod that is not ready, so clients cannot use the pause")
+	}
+}
+
+// Users apply servers.yaml over an earlier version, with running clients and existing volumes.
+func TestServersApplyOverEarlierVersions(t *testing.T) {
+	set := manifest[appsv1.StatefulSet](t, "servers.yaml", "StatefulSet").Spec
+	claim := set.VolumeClaimTemplates[0]
+	immutable := fmt.Sprintf("%s %q %v %s %v %v", set.ServiceName, set.PodManagementPolicy, set.Selector.MatchLabels,
+		claim.Name, claim.Spec.AccessModes, claim.Spec.Resources.Requests.Storage())
+	if want := `locks "" map[app:locks] data [ReadWriteOnce] 1Gi`; immutable != want {
+		t.Errorf("got the immutable fields %s, want %s", immutable, want)
+	}
+	if set.Template.Spec.TopologySpreadConstraints[0].MinDomains != nil {
+		t.Error("got minDomains, which strands a pod whose volume shares a zone with another one")
+	}
+	if slices.Contains(set.Template.Spec.Containers[0].Args, "--requirepass") {
+		t.Error("got a password, which running clients lack")
+	}
+}
+
+func TestProbeFailsWhileTheServerLoads(t *testing.T) {
+	t.Parallel()
+	suite.NeedServers(t)
+	suite.SkipWithoutImage(t, suite.OldestAndNewest[1])
+	const slowLoading = "enable-debug-command yes\nrdbcompression no\nkey-load-delay 100000\nloading-process-events-interval-bytes 1024\n"
+	server, err := suite.Engine.StartLocalWith(suite.OldestAndNewest[1], servers.Local{Config: slowLoading})
+	suite.Must(t, err)
+	defer server.Remove()
+	_, port, _ := strings.Cut(server.Addr(), ":")
+	command := manifest[appsv1.StatefulSet](t, "servers.yaml", "StatefulSet").Spec.Template.Spec.Containers[0].ReadinessProbe.Exec.Command
+	run := func(args string) (string, int) {
+		out, status, err := server.Run(command[0] + " -p " + port + " " + args)
+		suite.Must(t, err)
+		return out, status
+	}
+	probe := strings.Join(command[1:], " ")
+	if out, status := run(probe); status != 0 {
+		t.Errorf("a ready server: got %q and the status %d, want 0", out, status)
+	}
+
+	admin.Do(t, server, "DEBUG", "POPULATE", 10_000, "key", 2048) // loading these keys outlasts the test
+	run("debug reload >/dev/null 2>&1 &")
+	expect.Eventually(t, "a loading server", func() bool { return admin.Info(t, server, "persistence")["loading"] == "1" })
+	if out, status := run(probe); status == 0 {
+		t.Errorf("a loading server: got %q and the status 0, want a failure", out)
+	}
+}
+
 // The command of the CronJob repeats a failed script, runs a successful one once, and succeeds in the other clusters.
 func TestCronJobManifestRunsOnce(t *testing.T) {
 	cron := manifest[batchv1.CronJob](t, "cronjob.yaml", "CronJob").Spec
@@ -70,8 +134,9 @@ func TestCronJobManifestRunsOnce(t *testing.T) {
 		t.Errorf("got --min-hold %v, want it to outlast a pod that starts after %v, and to end before the next night", minHold, latest)
 	}
 	at, wait := duration("--wait=")
-	if wait <= 30*time.Second {
-		t.Errorf("got --wait %v, want more than the default expiry", wait)
+	grace := time.Duration(*cron.JobTemplate.Spec.Template.Spec.TerminationGracePeriodSeconds) * time.Second
+	if wait <= grace+commandExpiry {
+		t.Errorf("got --wait %v, want it to outlast the lock of a pod that is killed after %v", wait, grace)
 	}
 	command[at] = "--wait=0.1"
 

@@ -25,15 +25,17 @@ import (
 // lock, and the fencing tokens rise.
 func TestMoveInGuide(t *testing.T) {
 	suite.OnNodesOf(t, suite.OldestAndNewest[1:], []int{3}, func(t *testing.T, nodes []*servers.Server) {
-		there := moveInGuide(t, "Steps", nodes)
-		back := moveInGuide(t, "Going back", nodes)
+		there := moveInGuide(t, "Steps", "", nodes)
+		back := moveInGuide(t, "Going back", "", nodes)
 		s := newMovingService(t, nodes)
 		s.rollOut(back.lastList)
 		s.retain(nodes[:1])
 
 		s.follow(there)
 		s.retain(nodes)
-		s.loseFirstServer() // which leaves the retained lock on the other two
+		s.kill(nodes[0], nodes) // which leaves the retained lock on the other two
+		s.wantRetained(nodes)
+		suite.Must(t, nodes[0].Start())
 		s.follow(back)
 
 		s.stop()
@@ -48,24 +50,37 @@ type guidedMove struct {
 	lastCheck, lastList     string
 }
 
-// moveInGuide reads the steps under the given heading of docs/redlock.md.
-func moveInGuide(t *testing.T, heading string, nodes []*servers.Server) guidedMove {
-	page, err := os.ReadFile("../../docs/redlock.md")
-	suite.Must(t, err)
-	_, section, _ := strings.Cut(string(page), "\n### "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n#")
-	section = regexp.MustCompile(`redis://[\w.:]+`).ReplaceAllStringFunc(section, func(url string) string {
-		i, known := map[string]int{"redis://a": 0, "redis://b": 1, "redis://c": 2}[url]
-		if !known {
-			t.Fatalf("%q names the unknown server %s", heading, url)
-		}
-		return "redis://" + nodes[i].Addr()
-	})
-	steps := regexp.MustCompile("```sh\n *(.*)\n *```").FindAllStringSubmatch(section, -1)
+// moveInGuide reads the steps under the given heading of docs/redlock.md. For the condition, see commandsInGuide.
+func moveInGuide(t *testing.T, heading, condition string, nodes []*servers.Server) guidedMove {
+	steps := commandsInGuide(t, heading, condition, nodes)
 	if len(steps) != 4 {
 		t.Fatalf("%q has %d steps, want 4", heading, len(steps))
 	}
-	return guidedMove{middleCheck: steps[0][1], middleList: steps[1][1], lastCheck: steps[2][1], lastList: steps[3][1]}
+	return guidedMove{middleCheck: steps[0], middleList: steps[1], lastCheck: steps[2], lastList: steps[3]}
+}
+
+// commandsInGuide returns the shell commands under the given heading of docs/redlock.md, with the addresses of the nodes for
+// a, b, c and d. It leaves out a command that has another comment than the condition.
+func commandsInGuide(t *testing.T, heading, condition string, nodes []*servers.Server) (commands []string) {
+	page, err := os.ReadFile("../../docs/redlock.md")
+	suite.Must(t, err)
+	_, section, _ := strings.Cut(string(page), "# "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	for i, node := range nodes {
+		section = regexp.MustCompile(fmt.Sprintf(`redis://%c\b`, 'a'+i)).ReplaceAllString(section, "redis://"+node.Addr())
+	}
+	if unknown := regexp.MustCompile(`redis://[a-z]\w*`).FindString(section); unknown != "" {
+		t.Fatalf("%q names the unknown server %s", heading, unknown)
+	}
+	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)\n *```").FindAllStringSubmatch(section, -1) {
+		for line := range strings.Lines(block[1]) {
+			command, comment, conditional := strings.Cut(line, " # ")
+			if !conditional || strings.TrimSpace(comment) == condition {
+				commands = append(commands, strings.TrimSpace(command))
+			}
+		}
+	}
+	return commands
 }
 
 // follow takes the steps of a move. The retained lock must be missing from a quorum of the last stage.
@@ -95,7 +110,7 @@ func (s *movingService) repeatUntil(command string, status int, text string) {
 		if got == status && strings.Contains(string(out), text) {
 			return true
 		}
-		if got != 1 {
+		if got != 1 && got != status {
 			s.t.Fatalf("%s: got status %d, want %d:\n%s", command, got, status, out)
 		}
 		s.t.Logf("%s:\n%s", command, out)
@@ -129,10 +144,11 @@ func (s *movingService) wantRetained(nodes []*servers.Server) {
 	}
 }
 
-// loseFirstServer kills the first server while each lock is held, and later starts it without its data.
-func (s *movingService) loseFirstServer() {
+// kill kills one of the servers of the current stage while each lock is held. It returns when the clients have taken further
+// turns.
+func (s *movingService) kill(server *servers.Server, stage []*servers.Server) {
 	t := s.t
-	rs, _ := app.DropinOn(t, s.nodes, app.AllReplaced)
+	rs, _ := app.DropinOn(t, stage, app.AllReplaced)
 	report := rs.NewMutex(reportLock, endlessTries...)
 	suite.Must(t, report.LockContext(suite.Context(t)))
 	s.reports.write("begin 0")
@@ -142,25 +158,23 @@ func (s *movingService) loseFirstServer() {
 		_, err := report.Extend()
 		suite.Must(t, err)
 		app.Extend(t, leader)
-		return s.allHave(reportLock, report.Value()) && s.allHave(leaderLock, leader.Value())
+		return s.allHave(stage, reportLock, report.Value()) && s.allHave(stage, leaderLock, leader.Value())
 	})
 
-	suite.Must(t, s.nodes[0].Kill())
+	suite.Must(t, server.Kill())
 	app.Extend(t, leader)
-	s.wantRetained(s.nodes)
 	_, err := report.Extend()
 	suite.Must(t, err)
 	s.reports.write("end")
 	_, err = report.Unlock()
 	suite.Must(t, err)
 	s.awaitTurns()
-	suite.Must(t, s.nodes[0].Start())
 }
 
 // allHave reports whether each server has the key of a holder. A reservation has the same value, but expires within a second.
-func (s *movingService) allHave(name, value string) bool {
+func (s *movingService) allHave(nodes []*servers.Server, name, value string) bool {
 	const script = "return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('PTTL', KEYS[1]) > 1000 and 1 or 0"
-	for _, server := range s.nodes {
+	for _, server := range nodes {
 		if fmt.Sprint(admin.Do(s.t, server, "EVAL", script, 1, name, value)) != "1" {
 			return false
 		}

@@ -32,8 +32,8 @@ const (
 // endlessTries makes a mutex wait until its context ends.
 var endlessTries = []dropin.Option{app.LongTimeoutDropin, dropin.WithTries(1_000_000)}
 
-// A movingService is the service of TestMoveInGuide. Each of its replicas is a candidate for leaderLock, and competes for
-// reportLock both with the guide's program and with the drop-in.
+// A movingService is the load in the tests of docs/redlock.md. Each of its replicas is a candidate for leaderLock, and
+// competes for reportLock both with the guide's program and with the drop-in.
 type movingService struct {
 	t        *testing.T
 	nodes    []*servers.Server

@@ -1,5 +1,7 @@
 // Package move tells whether clients can finish their move to other servers. It changes nothing.
 //
+// A move must wait for exposed holders, and for clients whose list of servers might conflict with the new one.
+//
 // A holder is exposed if it holds a lock on the previous servers, but its keys would not exclude a client of the new
 // servers for as long. A server that fails counts against the move: a previous one might have any key, and a new one has
 // none.
@@ -31,6 +33,7 @@ const concurrentLooks = 10
 // prefix. If ctx ends, Check returns early, and its result is meaningless.
 func Check(ctx context.Context, c *servers.Configuration, names []string) Result {
 	previous, next := newSide(c.Previous), newSide(c)
+	serverNames := previous.serverNames(ctx)
 	found := previous.find(ctx, names)
 	suspects := make([]*suspect, len(found.keys))
 	for i, key := range found.keys {
@@ -38,7 +41,7 @@ func Check(ctx context.Context, c *servers.Configuration, names []string) Result
 	}
 	follow(ctx, previous, next, suspects)
 
-	r := Result{previous: previous, next: next, names: names, hiddenPermits: found.hidden, unmatched: found.unmatched}
+	r := Result{previous: previous, next: next, names: names, serverNames: serverNames, hiddenPermits: found.hidden, unmatched: found.unmatched}
 	for _, s := range suspects {
 		if s.seen {
 			r.unmatched = slices.DeleteFunc(r.unmatched, func(name string) bool { return name == s.name })

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/check"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/status"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/display"
@@ -17,6 +18,7 @@ import (
 type Result struct {
 	previous, next *side
 	names          []string      // the arguments of Check
+	serverNames    []string      // see side.serverNames
 	locks          []exposedLock // the lock that expires last comes first
 	endless        []string      // the keys without an expiry
 	hiddenPermits  []string      // the names whose permits the user may not read
@@ -32,6 +34,7 @@ type exposedLock struct {
 // AddTo adds the findings and the conclusion of r to the report on the new servers.
 func (r Result) AddTo(report *check.Report) {
 	order := []check.Severity{check.SeverityError, check.SeverityWarning, check.SeverityNote}
+	r.judgeClients(report)
 	report.Findings = append(report.Findings, r.findings()...)
 	slices.SortStableFunc(report.Findings, func(a, b check.Finding) int {
 		return cmp.Compare(slices.Index(order, a.Severity), slices.Index(order, b.Severity))
@@ -53,6 +56,12 @@ func (r Result) findings() (found []check.Finding) {
 	}
 	addFailures(r.previous, "previous", "the key of each lock")
 	addFailures(r.next, "new", "no keys")
+	if r.removesFailedServer() { // the report on the new servers has this warning for its own servers
+		add(check.SeverityWarning, "the check cannot see clients that started while a previous server was down: verify which lists of servers are deployed")
+	}
+	if r.scansCluster() {
+		add(check.SeverityNote, "a prefix can miss the locks in a slot that the Redis Cluster is moving: move no slots during this check, or pass exact names")
+	}
 	for _, l := range r.locks {
 		const format = "the lock %s is held on the previous servers for another %s, but a client of the new servers could acquire it earlier"
 		add(check.SeverityError, fmt.Sprintf(format, display.Quoted(l.name), roundedUp(l.left)))
@@ -74,6 +83,22 @@ func (r Result) findings() (found []check.Finding) {
 		}
 	}
 	return found
+}
+
+// removesFailedServer reports whether a previous server has failed, and is not among the new ones.
+func (r Result) removesFailedServer() bool {
+	for i, err := range r.previous.failures() {
+		if err != nil && !slices.Contains(r.next.Servers, r.previous.Servers[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+// scansCluster reports whether Check has searched a Redis Cluster for a prefix.
+func (r Result) scansCluster() bool {
+	isPrefix := func(name string) bool { return strings.HasSuffix(name, "*") }
+	return slices.ContainsFunc(r.names, isPrefix) && slices.ContainsFunc(r.previous.Servers, (*servers.Server).IsCluster)
 }
 
 func (r Result) conclusion(report *check.Report) string {

@@ -97,6 +97,25 @@ func (s *side) permits(ctx context.Context, name string) (keys []string, denied 
 	return keys, denied
 }
 
+// serverNames returns the name by which the lists of clients identify each server. The name of a server that has none is "",
+// and that of a server that has not reported it is hiddenName.
+func (s *side) serverNames(ctx context.Context) (names []string) {
+	request := func(ctx context.Context, server *servers.Server, timeout time.Duration) (string, error) {
+		registered, err := server.Pool.(pool.Registrar).Register(ctx, pool.Registration{Timeout: timeout})
+		if errors.As(err, new(*pool.ServerError)) {
+			return hiddenName, nil // the locks can still be readable
+		}
+		return registered.Name, err
+	}
+	for _, r := range ask(ctx, s, request) {
+		if r.Err != nil {
+			r.Value = hiddenName
+		}
+		names = append(names, r.Value)
+	}
+	return names
+}
+
 // read asks all servers for one key.
 func (s *side) read(ctx context.Context, key string) view {
 	request := func(ctx context.Context, server *servers.Server, timeout time.Duration) (pool.Entry, error) {

@@ -11,6 +11,9 @@ import (
 	"github.com/redlatch/redlatch/internal/goredis"
 )
 
+// IsCluster reports whether s is a Redis Cluster.
+func (s *Server) IsCluster() bool { return s.options.IsClusterMode }
+
 // Master returns the address of the master that stores the named lock, if s is a Redis Cluster. It returns "" for other
 // servers.
 func (s *Server) Master(ctx context.Context, name string) (string, error) {
