@@ -1,7 +1,8 @@
 # Alerts for locks. docs/troubleshooting.md explains what to do.
 #
 # A process exports a counter only after its first lock. The first value that Prometheus reads can then already be 1,
-# and Prometheus does not count a first value as an increase. So the alerts also look for new counters.
+# and Prometheus does not count a first value as an increase. So the alerts also look for new counters. They compare a
+# counter with its last value in the hour before, because a failed scrape would otherwise make an old counter look new.
 #
 # A process reports a node as failing until it has used the node again, so the report of an idle process can be hours old.
 # The alerts therefore believe only a process that has used locks recently. The labels job and instance identify a process.
@@ -12,24 +13,29 @@ groups:
       - alert: LockConfigurationConflict
         expr: |
           increase(redlatch_configuration_conflicts_total[15m]) > 0
-          or (redlatch_configuration_conflicts_total > 0 unless redlatch_configuration_conflicts_total offset 15m)
+          or (redlatch_configuration_conflicts_total > 0 unless redlatch_configuration_conflicts_total == last_over_time(redlatch_configuration_conflicts_total[1h] offset 15m))
         labels: {severity: critical}
         annotations:
           summary: Clients use {{ $labels.redlatch_configuration }} and a conflicting configuration. Two clients can hold the same lock.
 
       # This alert fires in each of these cases:
-      #   - The only node fails for a process whose calls wait, or have failed in the last five minutes.
+      #   - A node that every quorum needs fails for a process whose calls wait, or have failed in the last five minutes.
+      #     Such a node belongs to a list of one or two nodes, which can also be the old list of NewJoint.
       #   - At least two nodes fail for processes that have used locks in the last five minutes.
       #   - In the last two minutes, clients failed to acquire locks, and no client acquired a lock.
+      # If the new list of NewJoint has only one or two nodes, only the last case notices the failure of one of them.
       - alert: LocksUnavailable
         expr: |
           max by (redlatch_configuration) (
-            redlatch_node_failing{redlatch_configuration="majority(#0)"} > 0
+            (
+              redlatch_node_failing{redlatch_configuration=~"(joint[(])?majority[(]#0[)].*", redlatch_node="0"} > 0
+              or redlatch_node_failing{redlatch_configuration=~"(joint[(])?majority[(]#0,#1[)].*", redlatch_node=~"0|1"} > 0
+            )
             and on (job, instance, redlatch_configuration) (
               increase(redlatch_acquire_duration_seconds_count{error_type!~"|taken"}[5m]) > 0
               or increase(redlatch_extend_duration_seconds_count{error_type!=""}[5m]) > 0
               or redlatch_waiting > 0
-              or (redlatch_node_failures_total unless redlatch_node_failures_total == redlatch_node_failures_total offset 5m)
+              or (redlatch_node_failures_total unless redlatch_node_failures_total == last_over_time(redlatch_node_failures_total[1h] offset 5m))
             )
           )
           or count by (redlatch_configuration) (
@@ -39,7 +45,7 @@ groups:
                 increase(redlatch_acquire_duration_seconds_count[5m]) > 0
                 or increase(redlatch_extend_duration_seconds_count{error_type!=""}[5m]) > 0
                 or redlatch_waiting > 0
-                or (redlatch_node_failures_total unless redlatch_node_failures_total == redlatch_node_failures_total offset 5m)
+                or (redlatch_node_failures_total unless redlatch_node_failures_total == last_over_time(redlatch_node_failures_total[1h] offset 5m))
               )
             )
           ) > 1
@@ -59,7 +65,7 @@ groups:
       - alert: LockLost
         expr: |
           increase(redlatch_lost_total[15m]) > 0
-          or (redlatch_lost_total > 0 unless redlatch_lost_total offset 15m)
+          or (redlatch_lost_total > 0 unless redlatch_lost_total == last_over_time(redlatch_lost_total[1h] offset 15m))
         labels: {severity: warning}
         annotations:
           summary: A lock was lost while a function used it. Another client may have held the lock at the same time.
@@ -73,7 +79,7 @@ groups:
               or increase(redlatch_extend_duration_seconds_count{error_type!=""}[15m]) > 0
               or increase(redlatch_extend_duration_seconds_count{redlatch_configuration!="majority(#0)"}[15m]) > 0
               or redlatch_waiting > 0
-              or (redlatch_node_failures_total unless redlatch_node_failures_total == redlatch_node_failures_total offset 15m)
+              or (redlatch_node_failures_total unless redlatch_node_failures_total == last_over_time(redlatch_node_failures_total[1h] offset 15m))
             )
           )
         for: 1m

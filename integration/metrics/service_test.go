@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,7 +24,7 @@ import (
 
 // The service exports all metrics and labels that the dashboard and the alerts use.
 func TestQueriesMatchMetrics(t *testing.T) {
-	measured := append(measure(t, 1), measure(t, 3)...)
+	measured := slices.Concat(measure(t, 1), measure(t, 2), measure(t, 3))
 	queries := dashboard(t)
 	for _, rule := range alerts(t) {
 		queries = append(queries, rule.Expr)

@@ -222,6 +222,113 @@ tests:
         eval_time: 30m
         exp_samples: []
 
+  - name: a candidate waits for one of two servers
+    interval: 1m
+    input_series:
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0,#1)", redlatch_node="1"}'
+        values: _x10 1x110
+      - series: 'redlatch_waiting{instance="a", redlatch_configuration="majority(#0,#1)"}'
+        values: 1x120
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 100m
+        exp_samples: [{labels: '{alertname="LocksUnavailable"}', value: 1}, {labels: '{alertname="LockServerDown"}', value: 1}]
+
+  - name: a candidate waits beside one of three servers
+    interval: 1m
+    input_series:
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0,#1,#2)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_waiting{instance="a", redlatch_configuration="majority(#0,#1,#2)"}'
+        values: 1x120
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 100m
+        exp_samples: [{labels: '{alertname="LockServerDown"}', value: 1}]
+
+  - name: the only old server of a joint move fails
+    interval: 1m
+    input_series:
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="joint(majority(#0),majority(#1,#2,#3))", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_waiting{instance="a", redlatch_configuration="joint(majority(#0),majority(#1,#2,#3))"}'
+        values: 1x120
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 100m
+        exp_samples: [{labels: '{alertname="LocksUnavailable"}', value: 1}, {labels: '{alertname="LockServerDown"}', value: 1}]
+
+  - name: one of three new servers of a joint move fails
+    interval: 1m
+    input_series:
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="joint(majority(#0),majority(#1,#2,#3))", redlatch_node="1"}'
+        values: _x10 1x110
+      - series: 'redlatch_waiting{instance="a", redlatch_configuration="joint(majority(#0),majority(#1,#2,#3))"}'
+        values: 1x120
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 100m
+        exp_samples: [{labels: '{alertname="LockServerDown"}', value: 1}]
+
+  - name: one of two old servers of a joint move fails
+    interval: 1m
+    input_series:
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="joint(majority(#0,#1),majority(#2,#3,#4))", redlatch_node="1"}'
+        values: _x10 1x110
+      - series: 'redlatch_waiting{instance="a", redlatch_configuration="joint(majority(#0,#1),majority(#2,#3,#4))"}'
+        values: 1x120
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 100m
+        exp_samples: [{labels: '{alertname="LocksUnavailable"}', value: 1}, {labels: '{alertname="LockServerDown"}', value: 1}]
+
+  - name: one of three new servers fails beside two old ones
+    interval: 1m
+    input_series:
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="joint(majority(#0,#1),majority(#2,#3,#4))", redlatch_node="2"}'
+        values: _x10 1x110
+      - series: 'redlatch_waiting{instance="a", redlatch_configuration="joint(majority(#0,#1),majority(#2,#3,#4))"}'
+        values: 1x120
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 100m
+        exp_samples: [{labels: '{alertname="LockServerDown"}', value: 1}]
+
+  - name: scrapes fail long after the faults
+    interval: 1m
+    input_series:
+      - series: 'redlatch_configuration_conflicts_total{instance="a", redlatch_configuration="majority(#0)"}'
+        values: &gaps _x10 1x50 stale 1x20 stale _x30 1x60
+      - series: 'redlatch_lost_total{instance="a", redlatch_configuration="majority(#0)"}'
+        values: *gaps
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0)", redlatch_node="0"}'
+        values: *gaps
+      - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0)", redlatch_node="0"}'
+        values: *gaps
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0,#1,#2)", redlatch_node="0"}'
+        values: *gaps
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0,#1,#2)", redlatch_node="1"}'
+        values: *gaps
+      - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0,#1,#2)", redlatch_node="0"}'
+        values: *gaps
+    promql_expr_test:
+      - expr: count(group by (alertname) (ALERTS{alertstate="firing"}))
+        eval_time: 12m
+        exp_samples: [{labels: '{}', value: 4}]
+      - expr: group by (alertname) (max_over_time(ALERTS[2h]))
+        eval_time: 160m
+        exp_samples: []
+
+  - name: a lock is lost while scrapes fail
+    interval: 1m
+    input_series:
+      - series: 'redlatch_lost_total{instance="a", redlatch_configuration="majority(#0)"}'
+        values: 1x40 stale _x30 2x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 75m
+        exp_samples: [{labels: '{alertname="LockLost"}', value: 1}]
+
   - name: clients wait for a busy lock
     interval: 1m
     input_series:
