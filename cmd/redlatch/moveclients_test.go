@@ -44,6 +44,8 @@ func TestPreviousJudgesTheListsOfClients(t *testing.T) {
 		{"abcd", "abc", "abd", "a", 0},
 		{"abcd", "abc", "abcde", "b", 0},
 		{"abd", "abc", "abd", "a", 0},
+		{"abc", "ab", "abcd", "c", 0},
+		{"abcd", "abc", "abd", "d", 0},
 
 		// A stage is missing.
 		{"abc", "abc", "abd", "", 1},
@@ -54,6 +56,9 @@ func TestPreviousJudgesTheListsOfClients(t *testing.T) {
 		{"abc", "ab", "abd", "d", 1},
 		{"abc", "abc", "abcde", "c", 1},
 		{"abe", "abc", "abd", "a", 1},
+		{"abc", "abc", "de", "", 1},
+		{"abc", "abc", "de", "c", 1},
+		{"a", "a", "bcd", "", 1},
 	} {
 		t.Run(test.clients+" "+test.previous+" "+test.next+" "+test.dead, func(t *testing.T) {
 			t.Parallel()
@@ -67,14 +72,24 @@ func TestPreviousJudgesTheListsOfClients(t *testing.T) {
 			if test.status == 1 {
 				s.wantParts(got, "error    clients use majority(", "first roll out a,b,c,d", "Do not finish the move")
 			}
-			if n := strings.Count(got, "might conflict"); n > 1 || strings.Contains(got, "check again") {
-				t.Errorf("got\n%s\nwant at most one finding about the list, and no advice to wait", got)
+			if n := strings.Count(got, "might conflict"); n != test.status || strings.Contains(got, "check again") {
+				t.Errorf("got\n%s\nwant one finding for a rejected list, none for another, and no advice to wait", got)
 			}
 			if warns := strings.Contains(got, "cannot see clients that started"); warns != (test.dead != "") {
 				t.Errorf("got\n%s\nwant a warning about unseen clients only beside a dead server", got)
 			}
 		})
 	}
+}
+
+func TestPreviousAcceptsAJointList(t *testing.T) {
+	t.Parallel()
+	s := newMoveSite(t)
+	s.servers['d'] = miniredis.RunT(t)
+	s.register("abcd", "joint(majority(a),majority(b,c,d))")
+	s.check(0, "a", "bcd", "job")
+	s.kill('d')
+	s.wantParts(s.check(0, "a", "bcd", "job"), "as the check assumes")
 }
 
 func TestPreviousRejectsAnUnreadableList(t *testing.T) {
@@ -92,4 +107,5 @@ func TestPreviousWithoutNames(t *testing.T) {
 	s.set("a", "job", "v", time.Hour)
 	s.deny('a', "TIME")
 	s.wantParts(s.check(1, "a", "abc", "--no-fence", "job"), `the lock "job" is held`)
+	s.wantParts(s.check(0, "b", "a", "--no-fence", "job"), "warning  the check cannot read which servers the clients use")
 }

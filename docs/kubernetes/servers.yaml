@@ -44,7 +44,7 @@ spec:
             - containerPort: 6379
           readinessProbe:
             # This delay is the pause before a drain or an update stops the next server. It must cover the cache of the
-            # cluster's DNS (usually 30 s), your restart guard, and your longest expiry.
+            # cluster's DNS (usually 30 s), your restart guard, and your longest expiry. A drain would ignore minReadySeconds.
             initialDelaySeconds: 90
             exec:
               command: [valkey-cli, -e, ping] # without -e, the probe would pass while the server loads its data
@@ -63,7 +63,7 @@ spec:
           requests:
             storage: 1Gi
 ---
-# When Kubernetes drains machines, it stops a server only while both others are ready. It ignores minReadySeconds then.
+# When Kubernetes drains machines, it stops a server only while both others are ready.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

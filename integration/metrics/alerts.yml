@@ -1,8 +1,8 @@
 # Alerts for locks. docs/troubleshooting.md explains what to do.
 #
 # A process exports a counter only after its first lock. The first value that Prometheus reads can then already be 1,
-# and Prometheus does not count a first value as an increase. So the alerts also look for new counters. They compare a
-# counter with its last value in the hour before, because a failed scrape would otherwise make an old counter look new.
+# and Prometheus does not count a first value as an increase. So the alerts also look for new counters. A failed
+# scrape would make an old counter look new, so the alerts then use the counter's last value in the hour before.
 #
 # A process reports a node as failing until it has used the node again, so the report of an idle process can be hours old.
 # The alerts therefore believe only a process that has used locks recently. The labels job and instance identify a process.
@@ -13,7 +13,10 @@ groups:
       - alert: LockConfigurationConflict
         expr: |
           increase(redlatch_configuration_conflicts_total[15m]) > 0
-          or (redlatch_configuration_conflicts_total > 0 unless redlatch_configuration_conflicts_total == last_over_time(redlatch_configuration_conflicts_total[1h] offset 15m))
+          or (redlatch_configuration_conflicts_total > 0 unless redlatch_configuration_conflicts_total == (
+            redlatch_configuration_conflicts_total offset 15m
+            or last_over_time(redlatch_configuration_conflicts_total[1h] offset 15m) unless on (job, instance) up offset 15m == 1
+          ))
         labels: {severity: critical}
         annotations:
           summary: Clients use {{ $labels.redlatch_configuration }} and a conflicting configuration. Two clients can hold the same lock.
@@ -35,7 +38,10 @@ groups:
               increase(redlatch_acquire_duration_seconds_count{error_type!~"|taken"}[5m]) > 0
               or increase(redlatch_extend_duration_seconds_count{error_type!=""}[5m]) > 0
               or redlatch_waiting > 0
-              or (redlatch_node_failures_total unless redlatch_node_failures_total == last_over_time(redlatch_node_failures_total[1h] offset 5m))
+              or (redlatch_node_failures_total unless redlatch_node_failures_total == (
+                redlatch_node_failures_total offset 5m
+                or last_over_time(redlatch_node_failures_total[1h] offset 5m) unless on (job, instance) up offset 5m == 1
+              ))
             )
           )
           or count by (redlatch_configuration) (
@@ -45,7 +51,10 @@ groups:
                 increase(redlatch_acquire_duration_seconds_count[5m]) > 0
                 or increase(redlatch_extend_duration_seconds_count{error_type!=""}[5m]) > 0
                 or redlatch_waiting > 0
-                or (redlatch_node_failures_total unless redlatch_node_failures_total == last_over_time(redlatch_node_failures_total[1h] offset 5m))
+                or (redlatch_node_failures_total unless redlatch_node_failures_total == (
+                  redlatch_node_failures_total offset 5m
+                  or last_over_time(redlatch_node_failures_total[1h] offset 5m) unless on (job, instance) up offset 5m == 1
+                ))
               )
             )
           ) > 1
@@ -65,7 +74,10 @@ groups:
       - alert: LockLost
         expr: |
           increase(redlatch_lost_total[15m]) > 0
-          or (redlatch_lost_total > 0 unless redlatch_lost_total == last_over_time(redlatch_lost_total[1h] offset 15m))
+          or (redlatch_lost_total > 0 unless redlatch_lost_total == (
+            redlatch_lost_total offset 15m
+            or last_over_time(redlatch_lost_total[1h] offset 15m) unless on (job, instance) up offset 15m == 1
+          ))
         labels: {severity: warning}
         annotations:
           summary: A lock was lost while a function used it. Another client may have held the lock at the same time.
@@ -79,7 +91,10 @@ groups:
               or increase(redlatch_extend_duration_seconds_count{error_type!=""}[15m]) > 0
               or increase(redlatch_extend_duration_seconds_count{redlatch_configuration!="majority(#0)"}[15m]) > 0
               or redlatch_waiting > 0
-              or (redlatch_node_failures_total unless redlatch_node_failures_total == last_over_time(redlatch_node_failures_total[1h] offset 15m))
+              or (redlatch_node_failures_total unless redlatch_node_failures_total == (
+                redlatch_node_failures_total offset 15m
+                or last_over_time(redlatch_node_failures_total[1h] offset 15m) unless on (job, instance) up offset 15m == 1
+              ))
             )
           )
         for: 1m

@@ -25,6 +25,7 @@ import (
 // The service exports all metrics and labels that the dashboard and the alerts use.
 func TestQueriesMatchMetrics(t *testing.T) {
 	measured := slices.Concat(measure(t, 1), measure(t, 2), measure(t, 3))
+	measured = append(measured, map[string]string{"__name__": "up"}) // Prometheus adds this series
 	queries := dashboard(t)
 	for _, rule := range alerts(t) {
 		queries = append(queries, rule.Expr)

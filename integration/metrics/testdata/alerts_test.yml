@@ -319,6 +319,18 @@ tests:
         eval_time: 160m
         exp_samples: []
 
+  - name: a process restarts after a loss, and later loses another lock
+    interval: 1m
+    input_series:
+      - series: 'redlatch_lost_total{instance="a", redlatch_configuration="majority(#0)"}'
+        values: 1x4 stale _x34 1x30
+      - series: 'up{instance="a"}'
+        values: 1x4 0 1x64
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 42m
+        exp_samples: [{labels: '{alertname="LockLost"}', value: 1}]
+
   - name: a lock is lost while scrapes fail
     interval: 1m
     input_series:

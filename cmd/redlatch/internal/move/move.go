@@ -33,7 +33,7 @@ const concurrentLooks = 10
 // prefix. If ctx ends, Check returns early, and its result is meaningless.
 func Check(ctx context.Context, c *servers.Configuration, names []string) Result {
 	previous, next := newSide(c.Previous), newSide(c)
-	serverNames := previous.serverNames(ctx)
+	registered := previous.registrations(ctx)
 	found := previous.find(ctx, names)
 	suspects := make([]*suspect, len(found.keys))
 	for i, key := range found.keys {
@@ -41,7 +41,7 @@ func Check(ctx context.Context, c *servers.Configuration, names []string) Result
 	}
 	follow(ctx, previous, next, suspects)
 
-	r := Result{previous: previous, next: next, names: names, serverNames: serverNames, hiddenPermits: found.hidden, unmatched: found.unmatched}
+	r := Result{previous: previous, next: next, names: names, registered: registered, hiddenPermits: found.hidden, unmatched: found.unmatched}
 	for _, s := range suspects {
 		if s.seen {
 			r.unmatched = slices.DeleteFunc(r.unmatched, func(name string) bool { return name == s.name })

@@ -12,17 +12,19 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/status"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/display"
+	"github.com/redlatch/redlatch/pool"
 )
 
 // A Result is the outcome of [Check]. It contains no value of a key.
 type Result struct {
 	previous, next *side
 	names          []string      // the arguments of Check
-	serverNames    []string      // see side.serverNames
 	locks          []exposedLock // the lock that expires last comes first
 	endless        []string      // the keys without an expiry
 	hiddenPermits  []string      // the names whose permits the user may not read
 	unmatched      []string      // the names that select no key on the previous servers
+
+	registered []pool.Registrations // for each previous server
 }
 
 // An exposedLock is a lock with an exposed holder.

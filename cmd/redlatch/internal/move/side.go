@@ -97,23 +97,24 @@ func (s *side) permits(ctx context.Context, name string) (keys []string, denied 
 	return keys, denied
 }
 
-// serverNames returns the name by which the lists of clients identify each server. The name of a server that has none is "",
-// and that of a server that has not reported it is hiddenName.
-func (s *side) serverNames(ctx context.Context) (names []string) {
-	request := func(ctx context.Context, server *servers.Server, timeout time.Duration) (string, error) {
+// registrations returns the name of each server, and the lists that clients have registered there. A server that does not
+// report them has the name hiddenName.
+func (s *side) registrations(ctx context.Context) (all []pool.Registrations) {
+	hidden := pool.Registrations{Name: hiddenName}
+	request := func(ctx context.Context, server *servers.Server, timeout time.Duration) (pool.Registrations, error) {
 		registered, err := server.Pool.(pool.Registrar).Register(ctx, pool.Registration{Timeout: timeout})
 		if errors.As(err, new(*pool.ServerError)) {
-			return hiddenName, nil // the locks can still be readable
+			return hidden, nil // the locks can still be readable
 		}
-		return registered.Name, err
+		return registered, err
 	}
 	for _, r := range ask(ctx, s, request) {
 		if r.Err != nil {
-			r.Value = hiddenName
+			r.Value = hidden
 		}
-		names = append(names, r.Value)
+		all = append(all, r.Value)
 	}
-	return names
+	return all
 }
 
 // read asks all servers for one key.
