@@ -15,8 +15,8 @@ A lock can outlive its process, for example with --min-hold. Before the last
 step of a move, pass the new servers in --redis, and the servers before the
 whole move in --previous. The report then has an error for each lock that is
 held on the previous servers, but would not exclude a client of the new ones.
-It also tells how long to wait. Permits and readers count too. Clients whose
-list of servers might conflict with --redis are an error too.
+It also tells how long to wait. Permits and readers count too. Another error
+names the clients whose list of servers might conflict with --redis.
 
 Each string key with an expiry counts as a lock, so name only your locks. A key
 without an expiry causes a note. With --previous, check needs a NAME, and the

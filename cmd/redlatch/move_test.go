@@ -108,6 +108,7 @@ func TestPreviousFindsExposedLocks(t *testing.T) {
 	s.servers['a'].HSet("hash", "field", "v")
 	s.wantLocks("a", "abc", "*", "a", "empty", "other", "shorter", "soon")
 	s.wantLocks("abc", "a", "*", "bc", "other")
+	s.wantLocks("ab", "abc", "a", "a") // a lock of an earlier stage counts in the next one too
 	s.wantLocks("a", "ab", "*")
 	s.wantLocks("abc", "ab", "*")
 	s.wantLocks("a", "abc", "s")

@@ -44,8 +44,7 @@ func TestPreviousJudgesTheListsOfClients(t *testing.T) {
 		{"abcd", "abc", "abd", "a", 0},
 		{"abcd", "abc", "abcde", "b", 0},
 		{"abd", "abc", "abd", "a", 0},
-		{"abc", "ab", "abcd", "c", 0},
-		{"abcd", "abc", "abd", "d", 0},
+		{"abcd", "abc", "abcde", "be", 0},
 
 		// A stage is missing.
 		{"abc", "abc", "abd", "", 1},
@@ -56,6 +55,7 @@ func TestPreviousJudgesTheListsOfClients(t *testing.T) {
 		{"abc", "ab", "abd", "d", 1},
 		{"abc", "abc", "abcde", "c", 1},
 		{"abe", "abc", "abd", "a", 1},
+		{"ab", "a", "acd", "d", 1},
 		{"abc", "abc", "de", "", 1},
 		{"abc", "abc", "de", "c", 1},
 		{"a", "a", "bcd", "", 1},
@@ -82,14 +82,15 @@ func TestPreviousJudgesTheListsOfClients(t *testing.T) {
 	}
 }
 
-func TestPreviousAcceptsAJointList(t *testing.T) {
+func TestPreviousWithAJointList(t *testing.T) {
 	t.Parallel()
 	s := newMoveSite(t)
 	s.servers['d'] = miniredis.RunT(t)
 	s.register("abcd", "joint(majority(a),majority(b,c,d))")
 	s.check(0, "a", "bcd", "job")
 	s.kill('d')
-	s.wantParts(s.check(0, "a", "bcd", "job"), "as the check assumes")
+	s.wantParts(s.check(0, "bcd", "a", "job"), "cannot see clients")
+	s.wantParts(s.check(1, "a", "bcd", "job"), "start the servers that are down")
 }
 
 func TestPreviousRejectsAnUnreadableList(t *testing.T) {
@@ -107,5 +108,5 @@ func TestPreviousWithoutNames(t *testing.T) {
 	s.set("a", "job", "v", time.Hour)
 	s.deny('a', "TIME")
 	s.wantParts(s.check(1, "a", "abc", "--no-fence", "job"), `the lock "job" is held`)
-	s.wantParts(s.check(0, "b", "a", "--no-fence", "job"), "warning  the check cannot read which servers the clients use")
+	s.wantParts(s.check(0, "a", "b", "--no-fence", "other"), "warning  the check cannot read which servers the clients use")
 }

@@ -2,7 +2,7 @@
 #
 # A process exports a counter only after its first lock. The first value that Prometheus reads can then already be 1,
 # and Prometheus does not count a first value as an increase. So the alerts also look for new counters. A failed
-# scrape would make an old counter look new, so the alerts then use the counter's last value in the hour before.
+# scrape would make an old counter look new, so the alerts then use the counter's last value in the five minutes before.
 #
 # A process reports a node as failing until it has used the node again, so the report of an idle process can be hours old.
 # The alerts therefore believe only a process that has used locks recently. The labels job and instance identify a process.
@@ -15,7 +15,7 @@ groups:
           increase(redlatch_configuration_conflicts_total[15m]) > 0
           or (redlatch_configuration_conflicts_total > 0 unless redlatch_configuration_conflicts_total == (
             redlatch_configuration_conflicts_total offset 15m
-            or last_over_time(redlatch_configuration_conflicts_total[1h] offset 15m) unless on (job, instance) up offset 15m == 1
+            or last_over_time(redlatch_configuration_conflicts_total[5m] offset 15m) unless on (job, instance) up offset 15m == 1
           ))
         labels: {severity: critical}
         annotations:
@@ -40,7 +40,7 @@ groups:
               or redlatch_waiting > 0
               or (redlatch_node_failures_total unless redlatch_node_failures_total == (
                 redlatch_node_failures_total offset 5m
-                or last_over_time(redlatch_node_failures_total[1h] offset 5m) unless on (job, instance) up offset 5m == 1
+                or last_over_time(redlatch_node_failures_total[5m] offset 5m) unless on (job, instance) up offset 5m == 1
               ))
             )
           )
@@ -53,7 +53,7 @@ groups:
                 or redlatch_waiting > 0
                 or (redlatch_node_failures_total unless redlatch_node_failures_total == (
                   redlatch_node_failures_total offset 5m
-                  or last_over_time(redlatch_node_failures_total[1h] offset 5m) unless on (job, instance) up offset 5m == 1
+                  or last_over_time(redlatch_node_failures_total[5m] offset 5m) unless on (job, instance) up offset 5m == 1
                 ))
               )
             )
@@ -76,7 +76,7 @@ groups:
           increase(redlatch_lost_total[15m]) > 0
           or (redlatch_lost_total > 0 unless redlatch_lost_total == (
             redlatch_lost_total offset 15m
-            or last_over_time(redlatch_lost_total[1h] offset 15m) unless on (job, instance) up offset 15m == 1
+            or last_over_time(redlatch_lost_total[5m] offset 15m) unless on (job, instance) up offset 15m == 1
           ))
         labels: {severity: warning}
         annotations:
@@ -93,7 +93,7 @@ groups:
               or redlatch_waiting > 0
               or (redlatch_node_failures_total unless redlatch_node_failures_total == (
                 redlatch_node_failures_total offset 15m
-                or last_over_time(redlatch_node_failures_total[1h] offset 15m) unless on (job, instance) up offset 15m == 1
+                or last_over_time(redlatch_node_failures_total[5m] offset 15m) unless on (job, instance) up offset 15m == 1
               ))
             )
           )

@@ -298,7 +298,7 @@ tests:
     interval: 1m
     input_series:
       - series: 'redlatch_configuration_conflicts_total{instance="a", redlatch_configuration="majority(#0)"}'
-        values: &gaps _x10 1x50 stale 1x20 stale _x30 1x60
+        values: &gaps _x10 1x50 stale 1x20 stale _x2 1x88
       - series: 'redlatch_lost_total{instance="a", redlatch_configuration="majority(#0)"}'
         values: *gaps
       - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0)", redlatch_node="0"}'
@@ -330,6 +330,18 @@ tests:
       - expr: *firing
         eval_time: 42m
         exp_samples: [{labels: '{alertname="LockLost"}', value: 1}]
+
+  - name: a process is down for a while, and finds a conflict again at its start
+    interval: 1m
+    input_series:
+      - series: 'redlatch_configuration_conflicts_total{instance="a", redlatch_configuration="majority(#0)"}'
+        values: 1x19 stale _x19 1x30
+      - series: 'up{instance="a"}'
+        values: 1x19 0x19 1x30
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 42m
+        exp_samples: [{labels: '{alertname="LockConfigurationConflict"}', value: 1}]
 
   - name: a lock is lost while scrapes fail
     interval: 1m

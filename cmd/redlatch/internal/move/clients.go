@@ -15,7 +15,7 @@ import (
 // hiddenName stands for the name of a previous server that has not reported its name. No real name contains a space.
 const hiddenName = " hidden"
 
-const safeSteps = "add or remove one server in each rollout; to replace c in a,b,c by d, first roll out a,b,c,d, or a,b if c is dead; " +
+const safeSteps = "add or remove one server in each rollout, or use a joint list; to replace c in a,b,c by d, first roll out a,b,c,d, or a,b if c is dead; " +
 	"a list stays registered for three minutes after its last client has exited; see https://github.com/redlatch/redlatch/blob/main/docs/redlock.md#replacing-a-server"
 
 // A clientList is a list of servers that clients have registered.
@@ -30,17 +30,20 @@ func (r Result) judgeClients(report *check.Report) {
 	add := func(severity check.Severity, text string) {
 		report.Findings = append(report.Findings, check.Finding{Severity: severity, Text: text})
 	}
-	if !slices.ContainsFunc(report.Nodes, func(n check.NodeReport) bool { return n.Registrations.State == check.AbilityYes }) {
+	if !slices.ContainsFunc(r.registered, func(server pool.Registrations) bool { return server.Name != hiddenName }) {
 		add(check.SeverityWarning, "the check cannot read which servers the clients use: verify that no client with a conflicting list runs")
 	}
-	nodes := r.numberNodes(report)
+	remedy := safeSteps
+	if slices.ContainsFunc(report.Nodes, func(n check.NodeReport) bool { return n.Error != "" }) {
+		remedy = "start the servers that are down, so that the check can recognize them, or " + safeSteps
+	}
 	for _, list := range r.openLists(report) {
 		subject := fmt.Sprintf("clients use %s, registered on %s, which ", list.text, list.server)
 		report.Findings = slices.DeleteFunc(report.Findings, func(f check.Finding) bool { return strings.HasPrefix(f.Text, subject) })
-		if nodes.exclude(r.next.Rule(), list.text) {
-			add(check.SeverityNote, subject+"does not conflict if its unknown names are those of the servers that are down, as the check assumes")
+		if r.excludes(list.text) {
+			add(check.SeverityNote, subject+"does not conflict if its unknown names are those of the previous servers that are down, as the check assumes")
 		} else {
-			add(check.SeverityError, subject+"might conflict with "+report.Configuration+", so that both hold the same lock: "+safeSteps)
+			add(check.SeverityError, subject+"might conflict with "+report.Configuration+", so that both hold the same lock: "+remedy)
 		}
 	}
 }
@@ -72,20 +75,28 @@ func (r Result) openLists(report *check.Report) (open []clientList) {
 	return open
 }
 
-// A numbering gives the new servers their node numbers, and further numbers to the servers that only the previous list has.
-type numbering struct {
-	byName    map[string]int // a new server has a name such as "#0"
-	hiddenOld []int          // the previous servers that have not reported their names
-	hiddenNew []int          // the other servers that are down
+// excludes reports whether the clients of a list exclude those of the new servers.
+//
+// A server that is down cannot tell its name. If the list has exactly one unknown name for each such previous server, excludes
+// takes these names for those servers, because the user has said that clients used them.
+func (r Result) excludes(list string) bool {
+	nodes, hidden := r.nodes()
+	rule, ok := quorum.Parse(list, func(name string) (int, bool) {
+		if _, known := nodes[name]; !known && len(hidden) > 0 {
+			nodes[name], hidden = hidden[0], hidden[1:]
+		}
+		node, known := nodes[name]
+		return node, known && node < quorum.MaxNodes
+	})
+	return ok && len(hidden) == 0 && quorum.Exclude(r.next.Rule(), rule)
 }
 
-func (r Result) numberNodes(report *check.Report) numbering {
-	n := numbering{byName: make(map[string]int)}
-	for node, server := range r.next.Servers {
-		n.byName[fmt.Sprint("#", node)] = node
-		if report.Nodes[node].Error != "" && !slices.Contains(r.previous.Servers, server) {
-			n.hiddenNew = append(n.hiddenNew, node)
-		}
+// nodes numbers the new servers, and then the servers that only the previous list has. It returns the number for each known
+// name, and the numbers of the previous servers with a hidden name. A new server has a name such as "#0".
+func (r Result) nodes() (byName map[string]int, hidden []int) {
+	byName = make(map[string]int)
+	for node := range r.next.Servers {
+		byName[fmt.Sprint("#", node)] = node
 	}
 	for i, registered := range r.registered {
 		node := slices.Index(r.next.Servers, r.previous.Servers[i])
@@ -93,39 +104,10 @@ func (r Result) numberNodes(report *check.Report) numbering {
 			node = len(r.next.Servers) + i
 		}
 		if registered.Name == hiddenName {
-			n.hiddenOld = append(n.hiddenOld, node)
+			hidden = append(hidden, node)
 		} else {
-			n.byName[registered.Name] = node
+			byName[registered.Name] = node
 		}
 	}
-	return n
-}
-
-// exclude reports whether the clients of a list exclude those of the rule next.
-//
-// A server that is down cannot tell its name. If the list has exactly one unknown name for each such server, exclude takes
-// these names for those servers.
-func (n numbering) exclude(next quorum.Rule, list string) bool {
-	hidden := slices.Concat(n.hiddenOld, n.hiddenNew)
-	var unknown []string
-	rule, ok := quorum.Parse(list, func(name string) (int, bool) {
-		if node, known := n.byName[name]; known {
-			return node, node < quorum.MaxNodes
-		}
-		if !slices.Contains(unknown, name) {
-			unknown = append(unknown, name)
-		}
-		if len(unknown) > len(hidden) {
-			return 0, false
-		}
-		node := hidden[slices.Index(unknown, name)]
-		return node, node < quorum.MaxNodes
-	})
-	switch {
-	case !ok, len(unknown) != len(hidden):
-		return false
-	case len(n.hiddenNew) > 0 && rule == next: // clients cannot use the new list yet, so this is more likely a swap
-		return false
-	}
-	return quorum.Exclude(next, rule)
+	return byName, hidden
 }
