@@ -54,7 +54,6 @@ func (c *checker) run() {
 	r.RoundTrip = max(time.Since(start), 1)
 	if err != nil && (!request.Refused(err) || errors.Is(err, pool.ErrNotSent) || strings.HasPrefix(err.Error(), "NOAUTH")) {
 		c.fail(err)
-		r.neverReplied = true
 		return
 	}
 	if inspector, ok := c.pool.(pool.Inspector); ok {

@@ -63,7 +63,7 @@ func (n *NodeReport) remedy() (a advice, permanent bool) {
 		a, permanent = remedy(n.Error)
 		a.err = n.err
 	}
-	if a.text == "" && n.neverReplied && errors.Is(n.err, pool.ErrClosed) {
+	if a.text == "" && errors.Is(n.err, pool.ErrClosed) { // only the first request of a check fails a node in this way
 		a.text = "if the server requires TLS, turn TLS on in the client"
 	}
 	return a, permanent

@@ -55,13 +55,12 @@ type NodeReport struct {
 	// Deprecated: Use the field Why of Locks, Queue and Notifications.
 	Denied []string `json:"denied,omitempty"`
 
-	err          error          // the cause of Error
-	neverReplied bool           // err is the result of the first request
-	targets      []targetReport // one report for each checked lock name or prefix
-	moved        bool           // this client knows only one server of a Redis Cluster
-	rehashes     bool           // see pool.Rehasher
-	switches     bool           // the client rehashes, but uses only one server at a time
-	guard        Ability        // the restart guard, for the targets that are not untagged
+	err      error          // the cause of Error
+	targets  []targetReport // one report for each checked lock name or prefix
+	moved    bool           // this client knows only one server of a Redis Cluster
+	rehashes bool           // see pool.Rehasher
+	switches bool           // the client rehashes, but uses only one server at a time
+	guard    Ability        // the restart guard, for the targets that are not untagged
 }
 
 // A targetReport tells which features one node supports for one lock name or prefix.

@@ -56,6 +56,7 @@ func TestPreviousJudgesTheListsOfClients(t *testing.T) {
 		{"abc", "abc", "abcde", "c", 1},
 		{"abe", "abc", "abd", "a", 1},
 		{"ab", "a", "acd", "d", 1},
+		{"abe", "abcde", "abc", "ce", 1},
 		{"abc", "abc", "de", "", 1},
 		{"abc", "abc", "de", "c", 1},
 		{"a", "a", "bcd", "", 1},
