@@ -29,8 +29,8 @@ spec:
                 - run
                 - --min-hold=12h # after a success, keep the lock for half the period
                 - --conflict-exit-code=0 # succeed if another cluster runs the script, or has run it
-                # A retry must outwait the lock of an evicted pod, or it would succeed without the work. That lock can last
-                # for terminationGracePeriodSeconds plus --expiry, which is 30 s by default.
+                # The wait must outlast the lock of an evicted pod, or a retry would succeed without the work. That lock
+                # can last for terminationGracePeriodSeconds plus --expiry. The default expiry is 30 s.
                 - --wait=70s
                 - --max-hold=2h
                 - nightly-report

@@ -1,7 +1,7 @@
 # This manifest starts three independent servers for locks, each in its own zone. Clients must use all three servers:
 # locks-0.locks:6379,locks-1.locks:6379,locks-2.locks:6379
 #
-# It has not run on a real cluster. See "Kubernetes" in docs/redlock.md, which also has advice for a new installation.
+# The manifest has not run on a real cluster. See "Kubernetes" in docs/redlock.md, which also has advice for a new installation.
 apiVersion: v1
 kind: Service
 metadata:
@@ -43,8 +43,9 @@ spec:
           ports:
             - containerPort: 6379
           readinessProbe:
-            # This delay is the pause before a drain or an update stops the next server. It must cover the cache of the
-            # cluster's DNS (usually 30 s), your restart guard, and your longest expiry. A drain would ignore minReadySeconds.
+            # This delay is the pause before a drain or an update stops the next server. The delay must cover the
+            # cache of the cluster's DNS (usually 30 s), your restart guard, and your longest expiry. A drain would ignore
+            # minReadySeconds.
             initialDelaySeconds: 90
             exec:
               command: [valkey-cli, -e, ping] # without -e, the probe would pass while the server loads its data
