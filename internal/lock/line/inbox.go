@@ -95,3 +95,12 @@ func (in *inbox) askAgain() {
 	signal(in.again)
 	signal(in.news)
 }
+
+// agree reports whether the notices come from a quorum of the nodes.
+func (w *waiter) agree(notices []notice) bool {
+	var nodes quorum.Set
+	for _, n := range notices {
+		nodes |= n.nodes
+	}
+	return w.line.nodes.Rule.Judge(quorum.Votes{Yes: nodes}) == quorum.Won
+}

@@ -36,9 +36,6 @@ type waitRules struct {
 	TakenLasts time.Duration
 }
 
-// keepsDelays reports whether a call that the nodes cannot notify polls only after the user's delays.
-func (s *waitRules) keepsDelays() bool { return s.YieldsToPollers && s.CustomDelays }
-
 // queueName returns the name of the call's queue in the process. Readers and each number of permits have their own.
 func (s *waitRules) queueName() string {
 	if s.Permits == 0 {

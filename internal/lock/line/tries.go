@@ -5,12 +5,6 @@ import (
 	"time"
 )
 
-// paddingStep limits how much the padding grows with each try, because a single long round trip may have been a stall.
-const paddingStep = 100 * time.Millisecond
-
-// stallStep is the shortest silence that counts as a stall, and the time by which a stall puts off a try.
-const stallStep = 100 * time.Millisecond
-
 // tries counts the tries of a call. A try is the end of a retry delay, whether or not the goroutine then sends a request.
 // Requests for other reasons do not count.
 type tries struct {
@@ -54,16 +48,6 @@ func (t *tries) isLast() bool { return t.current >= t.limit }
 // over reports whether the call may not wait any longer.
 func (t *tries) over() bool { return t.isLast() || !time.Now().Before(t.until) }
 
-// countTry is like [tries.count]. But a try of redsync waits for the end of a stall, so a call of the drop-in does that too
-// while another goroutine sends the requests.
-func (w *waiter) countTry(now time.Time) bool {
-	longest := w.lock.TryLimits(w.lock.LongestWait()).QuorumTimeout
-	if w.YieldsToPollers && !w.seating.seated() && w.tries.isDue(now) && w.line.nodes.Stalled(now, stallStep, longest) {
-		w.tries.due = now.Add(stallStep)
-	}
-	return w.tries.count(now)
-}
-
 // outlasts reports whether the call is sure to keep trying for longer than d.
 func (w *waiter) outlasts(d time.Duration) bool {
 	t := &w.tries
@@ -87,17 +71,4 @@ func (w *waiter) nextTry(sends bool) time.Time {
 		t.due = time.Now().Add(max(w.lock.WaitingDelay(t.current), minPoll)).Add(w.saved(2))
 	}
 	return earliest(t.due, t.until)
-}
-
-// saved returns the time of the given number of round trips that a try saves. A failed try of redsync takes two, so without
-// this time, a call of the drop-in would give up earlier than one of redsync.
-func (w *waiter) saved(roundTrips time.Duration) time.Duration {
-	if !w.YieldsToPollers {
-		return 0
-	}
-	shortest, each := w.line.nodes.RoundTrips()
-	if w.lock.FailsFast() {
-		each = shortest
-	}
-	return roundTrips * min(each, w.lock.TryTimeout())
 }
