@@ -13,16 +13,24 @@ import (
 // each of them stays in the wait queues of the servers, but only the first one keeps asking.
 const maxReaderSeats = 256
 
+// A waitStage tells whether a call has had to wait, and whether its observer knows that.
+type waitStage int
+
+const (
+	notWaiting waitStage = iota
+	unreported           // the lock was taken, or other goroutines were already waiting for it
+	reported
+)
+
 // A call contains what the tries of one call share. Only the goroutine of the call uses it.
 type call struct {
 	line *Line
 	lock *lease.Lock
 	span Span
 
-	lease  *lease.Lease    // of the latest try
-	permit int             // for the next lease
-	winner *lease.Ticket   // the ticket that has led to a permit, or nil
-	waited bool            // the lock was taken, or other goroutines were already waiting for it
+	lease  *lease.Lease // of the latest try; only newLease replaces it
+	permit int          // for the next lease
+	stage  waitStage
 	silent []lease.Refusal // the nodes that were silent when the context ended a request
 
 	// A call has one quorum timeout for consecutive tries that reach no quorum. If only time limits the tries, a try may also
@@ -45,11 +53,16 @@ func (l *Line) Try(ctx context.Context, lock *lease.Lock, last bool) AcquireResu
 func (l *Line) AcquirePermit(ctx context.Context, lock *lease.Lock, budget Budget) AcquireResult {
 	c := l.newCall(lock)
 	c.span = l.spanOf(ctx, lock.Key, 0)
-	return c.result(c.waitForPermit(ctx, c.permitRules(budget)))
+	ticket, failure := c.newWaiter(c.permitRules(budget)).waitForPermit(ctx)
+	result := c.result(failure)
+	result.Ticket = ticket
+	return result
 }
 
-// waitForLock waits for a plain lock. The last argument is the outcome of an earlier try with c.lease, or nil.
-func (c *call) waitForLock(ctx context.Context, budget Budget, first *lease.Outcome) AcquireResult {
+// waitForLock waits for a plain lock. If the call has already made a try, tried is its lease, and first is its outcome.
+// Otherwise, both are nil.
+func (c *call) waitForLock(ctx context.Context, budget Budget, tried *lease.Lease, first *lease.Outcome) AcquireResult {
+	c.lease = tried
 	c.spent = min(budget.Spent, c.lock.LongestWait())
 	var elapsed time.Duration
 	if first != nil {
@@ -61,15 +74,15 @@ func (c *call) waitForLock(ctx context.Context, budget Budget, first *lease.Outc
 	if budget.Tries == math.MaxInt {
 		c.lastTry = c.end
 	}
-	s := c.lockRules(budget)
-	if c.lock.OnlyPolls() || first == nil && c.line.pollsFor(&s) {
-		return c.result(c.poll(ctx, s))
+	w := c.newWaiter(c.lockRules(budget))
+	if c.lock.OnlyPolls() || first == nil && w.redsync.avoidsQueues() {
+		return c.result(w.poll(ctx))
 	}
-	return c.result(c.queueUp(ctx, s, first))
+	return c.result(w.queueUp(ctx, first))
 }
 
 // lockRules returns how the call waits for a plain lock.
-func (c *call) lockRules(budget Budget) waitRules {
+func (c *call) lockRules(budget Budget) *waitRules {
 	k := c.lock
 	readers := 0
 	if k.Shared {
@@ -79,7 +92,7 @@ func (c *call) lockRules(budget Budget) waitRules {
 	if len(c.line.nodes.All) > 1 && !k.CountsTries() { // hundreds of last tries would keep the vote split
 		takenLasts = k.Timeout()
 	}
-	return waitRules{
+	return &waitRules{
 		Name:            k.Key,
 		Span:            c.span,
 		Tries:           budget.Tries,
@@ -94,13 +107,13 @@ func (c *call) lockRules(budget Budget) waitRules {
 }
 
 // permitRules returns how the call waits for a permit.
-func (c *call) permitRules(budget Budget) waitRules {
+func (c *call) permitRules(budget Budget) *waitRules {
 	k := c.lock
 	maxWait := budget.MaxWait
 	if budget.Tries == 1 {
 		maxWait = 0
 	}
-	return waitRules{
+	return &waitRules{
 		Name:    k.Key,
 		Span:    c.span,
 		Tries:   budget.Tries,
@@ -113,10 +126,31 @@ func (c *call) permitRules(budget Budget) waitRules {
 // result returns the result of a call that has ended with the given failure, or with the lock.
 func (c *call) result(failure *lease.Failure) AcquireResult {
 	if failure != nil {
-		return AcquireResult{Failure: failure, Waited: c.waited}
+		return AcquireResult{Failure: failure, Waited: c.waited()}
 	}
 	c.span.watch()
-	return AcquireResult{HeldLock: HeldLock{Lease: c.lease, Ticket: c.winner, span: &c.span}, Waited: c.waited}
+	return AcquireResult{HeldLock: HeldLock{Lease: c.lease, span: &c.span}, Waited: c.waited()}
+}
+
+// waited reports whether beginWait was called.
+func (c *call) waited() bool { return c.stage != notWaiting }
+
+// beginWait records that the call waits, but only once.
+func (c *call) beginWait(rules *waitRules) {
+	if c.stage == notWaiting {
+		c.stage = unreported
+		c.line.observations().open(rules.Name) // for Line.finished; the queues of readers and permits have other names
+		c.line.recordWait(rules.queueName(), true)
+	}
+}
+
+// sendReport tells the observer about the wait that beginWait has recorded, unless the observer already knows. The failure is
+// that of the latest try, or nil, and last contains the answers to the latest request.
+func (c *call) sendReport(ctx context.Context, failure *lease.Failure, last *lease.Outcome) {
+	if c.stage == unreported {
+		c.stage = reported
+		c.lock.Observer.Waiting(ctx, failure.ExplainedBy(last.Failure))
+	}
 }
 
 // newLease sets the lease for the next try.
@@ -135,6 +169,11 @@ func (c *call) acquire(ctx context.Context, t lease.Try) lease.Outcome {
 	return o
 }
 
+// abort releases the keys of the latest try, which has failed with the outcome o, and returns the failure of that try.
+func (c *call) abort(ctx context.Context, o *lease.Outcome) *lease.Failure {
+	return c.lease.Abort(ctx, o)
+}
+
 // timed adds the time that the call has spent and has left to a try that begins now.
 func (c *call) timed(t lease.Try) lease.Try {
 	allowance := max(c.lock.ExtraWait(), time.Until(c.lastTry))
@@ -146,7 +185,7 @@ func (c *call) timed(t lease.Try) lease.Try {
 
 // record updates c.spent and c.silent after a try.
 func (c *call) record(o *lease.Outcome) {
-	c.silent = o.SilentNodes()
+	c.recordSilence(o)
 	if o.Unreachable() {
 		c.spent = min(c.spent+o.Elapsed, c.lock.LongestWait()+c.lock.ExtraWait())
 	} else {
@@ -154,7 +193,19 @@ func (c *call) record(o *lease.Outcome) {
 	}
 }
 
-// giveUp returns the failure of a call that stops waiting because ctx has ended or the Locker was closed. The last argument
+// recordSilence updates c.silent after a request.
+func (c *call) recordSilence(o *lease.Outcome) { c.silent = o.SilentNodes() }
+
+// interrupted returns the failure of a call whose try has ended with the given failure, because ctx has ended. The failure of
+// an earlier try is more useful, unless it is nil.
+func (c *call) interrupted(ctx context.Context, failure, earlier *lease.Failure) *lease.Failure {
+	if earlier == nil {
+		return failure
+	}
+	return c.giveUp(ctx, earlier)
+}
+
+// giveUp returns the failure of a call that stops waiting because ctx has ended or the Locker was closed. The parameter last
 // is the failure of the latest try, or nil.
 func (c *call) giveUp(ctx context.Context, last *lease.Failure) *lease.Failure {
 	if last.Has(lease.Taken) {

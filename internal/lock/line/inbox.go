@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -14,12 +16,24 @@ type notice struct {
 	booking uint64 // the number of a [pool.Handoff], or 0
 }
 
+// fromQuorum reports whether the notices come from a quorum of the nodes.
+func fromQuorum(notices []notice, nodes *round.Nodes) bool {
+	var senders quorum.Set
+	for _, n := range notices {
+		senders |= n.nodes
+	}
+	return nodes.Rule.Judge(quorum.Votes{Yes: senders}) == quorum.Won
+}
+
 // noticesPerNode is the room of an inbox for each node. During one request, a node usually sends at most an invitation, a
 // handoff and a roll call. A dropped notice costs only time.
 const noticesPerNode = 4
 
 // An inbox receives the notifications for one goroutine.
 type inbox struct {
+	nodes         *round.Nodes
+	subscriptions *subscriptions
+
 	listensAs string   // the value that is registered for notifications, or ""
 	notices   []notice // received since the latest request
 
@@ -31,35 +45,58 @@ type inbox struct {
 }
 
 // listen registers the goroutine for the notifications about the given value, unless it is registered.
-func (w *waiter) listen(ctx context.Context, value string) {
-	if w.listensAs != "" {
+func (in *inbox) listen(ctx context.Context, value string) {
+	if in.listens() {
 		return
 	}
-	if w.incoming == nil {
-		w.incoming, w.again = make(chan notice, noticesPerNode*len(w.line.nodes.All)), make(chan struct{}, 1)
-		w.news = make(chan struct{}, 1)
+	if in.incoming == nil {
+		in.incoming = make(chan notice, noticesPerNode*len(in.nodes.All))
+		in.again = make(chan struct{}, 1)
+		in.news = make(chan struct{}, 1)
 	}
-	w.listensAs = value
-	w.line.subscriptions.add(w.line.nodes.Scopes.Watch(ctx), w, value)
+	in.listensAs = value
+	in.subscriptions.add(in.nodes.Scopes.Watch(ctx), in, value)
 }
 
-// stopListening undoes listen.
-func (w *waiter) stopListening() {
-	if w.listensAs != "" {
-		w.line.subscriptions.remove(w.listensAs)
-		w.listensAs = ""
+func (in *inbox) listens() bool { return in.listensAs != "" }
+
+// stopListening undoes listen, and empties the inbox.
+func (in *inbox) stopListening() {
+	if in.listens() {
+		in.subscriptions.remove(in.listensAs)
+		in.listensAs = ""
 	}
-	w.takeNotices()
+	in.takeNotices()
 }
 
-// checkSubscriptions reports each node whose latest answer says that it has no subscription.
-func (w *waiter) checkSubscriptions() {
-	for i, a := range w.last.Answers {
+// checkSubscriptions reports each node whose answer in t says that it has no subscription.
+func (in *inbox) checkSubscriptions(t *round.Tally) {
+	for i, a := range t.Answers {
 		if a.NotSubscribed {
-			w.line.subscriptions.lost(i)
+			in.subscriptions.lost(i)
 		}
 	}
 }
+
+// signals returns the channels on which a sleeping goroutine waits. It must pass each notice to keep.
+func (in *inbox) signals() (incoming <-chan notice, again <-chan struct{}) {
+	if !in.listens() { // a notice would be about a value that the goroutine has given up
+		return nil, in.again
+	}
+	return in.incoming, in.again
+}
+
+// keep stores a notice until the next request.
+func (in *inbox) keep(n notice) { in.notices = append(in.notices, n) }
+
+// forget drops the stored notices.
+func (in *inbox) forget() { in.notices = nil }
+
+// hasNotices reports whether any notice is stored.
+func (in *inbox) hasNotices() bool { return len(in.notices) > 0 }
+
+// hasQuorum reports whether the stored notices come from a quorum of the nodes.
+func (in *inbox) hasQuorum() bool { return fromQuorum(in.notices, in.nodes) }
 
 // takeNotices empties the inbox, and returns its contents.
 func (in *inbox) takeNotices() []notice {
@@ -72,6 +109,20 @@ func (in *inbox) takeNotices() []notice {
 	}
 	in.notices = nil
 	return notices
+}
+
+// takeOffers removes the offers, and returns those that fit a lock with the given number of permits. The other notices stay:
+// they mean that a node has removed the client from its queue.
+func (in *inbox) takeOffers(permits int) (offers []notice) {
+	for _, n := range in.takeNotices() {
+		switch {
+		case n.permit == lease.NoPermit:
+			in.keep(n)
+		case n.permit < permits:
+			offers = append(offers, n)
+		}
+	}
+	return offers
 }
 
 // dropInvitations discards the notices that invite the goroutine to book the lock, because it has just done so with the given
@@ -94,13 +145,4 @@ func (in *inbox) notify(n notice) {
 func (in *inbox) askAgain() {
 	signal(in.again)
 	signal(in.news)
-}
-
-// agree reports whether the notices come from a quorum of the nodes.
-func (w *waiter) agree(notices []notice) bool {
-	var nodes quorum.Set
-	for _, n := range notices {
-		nodes |= n.nodes
-	}
-	return w.line.nodes.Rule.Judge(quorum.Votes{Yes: nodes}) == quorum.Won
 }

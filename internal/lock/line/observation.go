@@ -14,7 +14,7 @@ type observation struct {
 	polled    period // other clients probably poll for the lock
 	gap       period // this process has left the lock free, although another client was in its wait queue
 
-	// See queued.recordRelease for these fields.
+	// See compat.recordRelease for these fields.
 	suspect period // the latest release that this process has waited for was silent
 	silent  period // two releases in a row were silent
 

@@ -111,6 +111,9 @@ func (all *overloads) recordTurn(name string, waiting int) {
 	}
 }
 
+// overloads returns the overloads of the Locker, which has at least one node.
+func (l *Line) overloads() *overloads { return l.queue.overloads }
+
 // finished is called when a call that has waited releases the lock, which it has held for the given time. Work that
 // stops at the deadline frees the lock early, so under overload, it can happen that each call acquires the lock just in
 // time, and none finishes. This counts as a miss if the call has spent most of its time waiting. A release long after the
@@ -126,7 +129,7 @@ func (l *Line) finished(name string, s Span, held time.Duration) {
 	switch {
 	case s.missed(now):
 		if now.Sub(s.deadline) <= s.limit()/overrunDivisor && mostlyWaited {
-			l.queue.overloads.recordMiss(name, s)
+			l.overloads().recordMiss(name, s)
 		}
 	case !s.ended():
 		seen.amend(name, func(o *observation) {
@@ -154,7 +157,7 @@ func (l *Line) recordHangUp(name string, s Span) bool {
 	if !inARow && !s.guessed {
 		return false
 	}
-	l.queue.overloads.recordMiss(name, s)
+	l.overloads().recordMiss(name, s)
 	return true
 }
 

@@ -48,7 +48,7 @@ const (
 
 // A permitView contains all that decides when a goroutine that waits for a permit asks the nodes again.
 type permitView struct {
-	view
+	view     view
 	state    permitState
 	permits  int
 	failures int           // see permits.failures
@@ -59,30 +59,30 @@ type permitView struct {
 }
 
 // next implements [kind].
-func (k *permits) next() plan { return k.permitView().next() }
+func (p *permits) next() plan { return p.permitView().next() }
 
-func (k *permits) permitView() permitView {
+func (p *permits) permitView() permitView {
 	return permitView{
-		view: k.view, state: k.state(), permits: k.Permits, failures: k.failures, elapsed: k.last.Elapsed,
-		idle: k.idle, first: k.first, scanned: k.scanned,
+		view: *p.view, state: p.state(), permits: p.rules.Permits, failures: p.failures, elapsed: p.last.Elapsed,
+		idle: p.idle, first: p.membership.firstSince, scanned: p.scanned,
 	}
 }
 
-func (k *permits) state() permitState {
+func (p *permits) state() permitState {
 	switch {
-	case k.ticket == nil:
+	case p.ticket == nil:
 		return joining
-	case k.blind() && k.seating.first:
+	case p.blind() && p.membership.first():
 		return passing
-	case k.blind():
+	case p.blind():
 		return following
-	case k.listensAs == "":
+	case !p.inbox.listens():
 		return joining
-	case len(k.tried) > 0:
+	case len(p.tried) > 0:
 		return declining
-	case !k.seating.first:
+	case !p.membership.first():
 		return following
-	case k.last.Unreachable():
+	case p.last.Unreachable():
 		return unreachable
 	}
 	return inQueue
@@ -101,7 +101,7 @@ func (v permitView) next() plan {
 	case inQueue:
 		at = v.nextLook()
 	}
-	return plan{at: earliest(at, v.soon), retries: v.state == unreachable}
+	return plan{at: earliest(at, v.view.soon), retries: v.state == unreachable}
 }
 
 // waited returns how long the goroutine has been the first of its Locker without receiving a permit.
@@ -112,62 +112,62 @@ func (v permitView) nextPass() time.Time {
 	if v.first.After(v.idle) {
 		return atOnce
 	}
-	delay := max(v.waited()/passShare, passRest*v.idle.Sub(v.at), 2*minPoll)
+	delay := max(v.waited()/passShare, passRest*v.idle.Sub(v.view.at), 2*minPoll)
 	return v.idle.Add(min(delay, time.Duration(v.permits)*passEach, maxPassDelay))
 }
 
 // nextLook returns when the first goroutine of a Locker must look for offers that it was not told about. If it polls, the
 // pause grows with the square of the number of turns that the permits need to reach the client.
 func (v permitView) nextLook() time.Time {
-	if v.notified {
-		return earliest(v.at.Add(watchEvery), v.nextScan())
+	if v.view.notified() {
+		return earliest(v.view.at.Add(watchEvery), v.nextScan())
 	}
 	delay := max(v.waited()/pollShare, 2*minPoll)
-	if v.place <= 1 {
-		return v.at.Add(min(delay, maxPoll))
+	if v.view.place <= 1 {
+		return v.view.at.Add(min(delay, maxPoll))
 	}
-	turns := time.Duration(min(1+(v.place-1)/v.permits, maxTurns))
-	return v.at.Add(min(min(delay, slowPoll)*turns*turns, max(slowPoll-v.elapsed, maxPoll)))
+	turns := time.Duration(min(1+(v.view.place-1)/v.permits, maxTurns))
+	return v.view.at.Add(min(min(delay, slowPoll)*turns*turns, max(slowPoll-v.elapsed, maxPoll)))
 }
 
 // nextScan returns when the first goroutine of a Locker must look at all permits. It asks as often as a notified client
 // of a plain lock, and like that client, it lets those further ahead look for an expired key first.
 func (v permitView) nextScan() time.Time {
 	interval := watchEvery
-	if v.place <= 1 {
+	if v.view.place <= 1 {
 		interval = tryEvery
 	}
 	next := v.first.Add(interval)
 	if v.scanned.After(v.first) {
 		next = v.scanned.Add(interval)
 	}
-	if v.free.IsZero() || v.first.After(v.at) { // in the second case, the goroutines ahead have looked since then
+	if v.view.free.IsZero() || v.first.After(v.view.at) { // in the second case, the goroutines ahead have looked since then
 		return next
 	}
-	return earliest(next, v.free.Add(time.Duration(max(v.place-1, 0))*expiryEach))
+	return earliest(next, v.view.free.Add(time.Duration(max(v.view.place-1, 0))*expiryEach))
 }
 
 // scanIsDue reports whether the next request of a goroutine that has joined the queues must look at all permits.
-func (k *permits) scanIsDue() bool {
-	return k.tries.isLast() || (k.seating.first && !time.Now().Before(k.permitView().nextScan()))
+func (p *permits) scanIsDue() bool {
+	return p.tries.isLast() || (p.membership.first() && !time.Now().Before(p.permitView().nextScan()))
 }
 
 // request returns the next request to the wait queues, and counts a failed try.
-func (k *permits) request() pool.PermitRequest {
-	p := pool.PermitRequest{Permits: k.Permits, Count: min(window, k.Permits), Decline: len(k.tried) > 0}
-	p.Collect = k.seating.first && !k.view.notified && !k.view.at.IsZero()
-	if p.Decline {
-		k.failures++
+func (p *permits) request() pool.PermitRequest {
+	r := pool.PermitRequest{Permits: p.rules.Permits, Count: min(window, p.rules.Permits), Decline: len(p.tried) > 0}
+	r.Collect = p.membership.first() && !p.view.notified() && p.view.known()
+	if r.Decline {
+		p.failures++
 	} else {
-		k.failures = 0
+		p.failures = 0
 	}
 	switch {
-	case k.failures == 1: // the declined permit may be free again, but other permits come first
-		p.First = (k.tried[len(k.tried)-1] + 1 + k.Permits - p.Count) % k.Permits
-	case k.failures == 0 && len(k.offers) > 0: // a minority has offered this permit
-		p.First = k.offers[0].permit
-	case k.failures > 1, p.Count < k.Permits: // a node may keep offering a permit that is taken on the other nodes
-		p.First = int(k.lock.Machine.N(time.Duration(k.Permits)))
+	case p.failures == 1: // the declined permit may be free again, but other permits come first
+		r.First = (p.tried[len(p.tried)-1] + 1 + p.rules.Permits - r.Count) % p.rules.Permits
+	case p.failures == 0 && len(p.offers) > 0: // a minority has offered this permit
+		r.First = p.offers[0].permit
+	case p.failures > 1, r.Count < p.rules.Permits: // a node may keep offering a permit that is taken on the other nodes
+		r.First = int(p.lock.Machine.N(time.Duration(p.rules.Permits)))
 	}
-	return p
+	return r
 }

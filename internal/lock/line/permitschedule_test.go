@@ -9,7 +9,9 @@ func TestNextRequestForPermit(t *testing.T) {
 	const ms = time.Millisecond
 	now := time.Now()
 	long := now.Add(-time.Hour)
-	notified := func(place int, free time.Time) view { return view{at: now, place: place, notified: true, free: free} }
+	notified := func(place int, free time.Time) view {
+		return view{at: now, place: place, learns: byNotices, free: free}
+	}
 	for _, test := range []struct {
 		rule string
 		v    permitView

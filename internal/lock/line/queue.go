@@ -72,7 +72,7 @@ func (q *processQueue) ambiguous(ctx context.Context, name string) bool {
 	return q.byName[name] > 0 && q.byScope[scopedName{name, q.scopes.Of(ctx)}].count == 0
 }
 
-// enter adds a new member to the end of the lock's queue, and returns this member. The last argument is a value that
+// enter adds a new member to the end of the lock's queue, and returns this member. The parameter holder is a value that
 // identifies the lock, such as that of its holder, or "".
 func (q *processQueue) enter(ctx context.Context, s *waitRules, holder string) *member {
 	q.mu.Lock()
@@ -81,7 +81,7 @@ func (q *processQueue) enter(ctx context.Context, s *waitRules, holder string) *
 		q.byName, q.byScope, q.byValue = make(map[string]int), make(map[scopedName]headcount), make(map[string]*lockQueue)
 	}
 	m := &member{
-		waitRules: s, scopedName: scopedName{s.queueName(), q.scopes.Of(ctx)},
+		rules: s, key: scopedName{s.queueName(), q.scopes.Of(ctx)},
 		changed: make(chan struct{}, 1), prompt: make(chan struct{}, 1),
 	}
 	q.add(m, holder)
@@ -94,18 +94,18 @@ func (q *processQueue) enter(ctx context.Context, s *waitRules, holder string) *
 
 // add appends m to the queue for its scope or for the given holder, or else to a new queue. The caller holds mu.
 func (q *processQueue) add(m *member, holder string) {
-	h := q.byScope[m.scopedName]
-	switch same := q.byValue[holder+m.mode()]; {
+	h := q.byScope[m.key]
+	switch same := q.byValue[holder+m.rules.mode()]; {
 	case h.queue != nil:
-	case same != nil && same.seated.first().name == m.name:
+	case same != nil && same.seated.first().key.name == m.key.name:
 		h.queue = same
 	default:
-		h.queue = &lockQueue{name: m.Name, mode: m.mode(), seats: max(m.Seats, 1)}
+		h.queue = &lockQueue{name: m.rules.Name, mode: m.rules.mode(), seats: max(m.rules.Seats, 1)}
 	}
 	h.count++
-	q.byScope[m.scopedName] = h
-	q.byName[m.name]++
-	h.queue.add(m, q.overloads.of(m.Name))
+	q.byScope[m.key] = h
+	q.byName[m.key.name]++
+	h.queue.add(m, q.overloads.of(m.rules.Name))
 	q.assignSeats(h.queue)
 }
 
@@ -118,7 +118,7 @@ func (q *processQueue) seatingOf(m *member) seating {
 	defer q.mu.Unlock()
 	l := m.queue
 	if m.list != &l.seated {
-		return seating{crowded: l.failure != nil || l.len() > m.Permits, refused: l.refused, taken: l.takenWithin(m.TakenLasts)}
+		return seating{crowded: l.failure != nil || l.len() > m.rules.Permits, refused: l.refused, taken: l.takenWithin(m.rules.TakenLasts)}
 	}
 	q.assignSeats(l) // m may have become stale
 	return seating{rank: m.rank, first: m == l.seated.first(), wasFree: l.wasFree}
@@ -169,12 +169,12 @@ func (q *processQueue) forget(l *lockQueue, keep int) {
 }
 
 // recordFailure records the failure of the latest attempt to acquire the lock. Goroutines without a seat send no requests
-// themselves, so they report this failure when they give up. The last argument tells whether the nodes have answered.
+// themselves, so they report this failure when they give up. The parameter refused tells whether the nodes have answered.
 func (q *processQueue) recordFailure(m *member, failure *lease.Failure, refused bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	l := m.queue
-	if l.failure == nil && l.seats < m.Permits { // see seating.crowded
+	if l.failure == nil && l.seats < m.rules.Permits { // see seating.crowded
 		for _, other := range l.all() {
 			signal(other.changed)
 		}
@@ -216,14 +216,14 @@ func (q *processQueue) leave(m *member, won, wasFree bool) {
 	defer q.mu.Unlock()
 	if l := m.queue; won {
 		l.wasFree = wasFree
-		l.unpressedNext = q.overloads.of(l.name).presses(m.Span)
+		l.unpressedNext = q.overloads.of(l.name).presses(m.rules.Span)
 		if l.unpressedNext {
 			q.overloads.recordTurn(l.name, l.fresh.Len()+l.late.Len())
 		}
 	}
 	q.remove(m)
-	if won && m.Readers > 0 {
-		m.queue.callReaders(m.Readers, q.overloads.of(m.Name))
+	if won && m.rules.Readers > 0 {
+		m.queue.callReaders(m.rules.Readers, q.overloads.of(m.rules.Name))
 	}
 }
 
@@ -238,12 +238,12 @@ func (q *processQueue) remove(m *member) {
 	if l.len() == 0 {
 		q.forget(l, 0)
 	}
-	if q.byName[m.name]--; q.byName[m.name] == 0 {
-		delete(q.byName, m.name)
+	if q.byName[m.key.name]--; q.byName[m.key.name] == 0 {
+		delete(q.byName, m.key.name)
 	}
-	if h := q.byScope[m.scopedName]; h.count > 1 {
-		q.byScope[m.scopedName] = headcount{l, h.count - 1}
+	if h := q.byScope[m.key]; h.count > 1 {
+		q.byScope[m.key] = headcount{l, h.count - 1}
 	} else {
-		delete(q.byScope, m.scopedName)
+		delete(q.byScope, m.key)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -18,7 +19,7 @@ import (
 //	the holder's key must have expired                  nodes send no notification when a key expires
 //	4 times a second, or at each try, if first in line  the holder may not use wait queues
 //	once a second, if further back                      a failover may have ended the subscription
-//	after 1 to 250 ms, depending on its place           only if the nodes cannot notify it, and see waitRules.keepsDelays
+//	after 1 to 250 ms, depending on its place           only if the nodes cannot notify it, and see compat.keepsDelays
 //	its Locker has released the lock, or a call begins  only if the nodes cannot notify it
 //	at both of these times, whatever its retry delays   the lock is released without handoffs: see silentTTL
 //	a subscription has begun or ended                   notifications may have been lost
@@ -26,235 +27,269 @@ import (
 //
 // If a notification grants its booking, it holds the lock without asking.
 type queued struct {
-	*waiter
-	attempt *lease.Lease // call.lease while it may have keys or entries; nil if the next request needs a new value
-	splits  int          // how often in a row the vote was split
+	line    *Line
+	nodes   *round.Nodes
+	lock    *lease.Lock
+	rules   *waitRules
+	redsync compat
 
-	yielded time.Time // when a reader last gave up its rank after a split vote, or the zero time
+	// These parts belong to the waiter.
+	call       *call
+	view       *view
+	tries      *tries
+	membership *membership
+	inbox      *inbox
+
+	lease   *lease.Lease  // the call's lease while it may have keys or entries; nil if the next request needs a new value
+	last    lease.Outcome // the answers to the latest request
+	splits  int           // how often in a row the vote was split
+	yielded time.Time     // when a reader last gave up its rank after a split vote, or the zero time
 
 	holder      string    // the value of the holder in the latest answers
 	holderSince time.Time // when the nodes first reported that value
 }
 
-// queueUp blocks until the lock is acquired, the tries are used up, ctx has ended, or the Locker is closed. It returns nil
-// if the lock was acquired. The last argument is the outcome of an earlier try of the call, or nil.
-func (c *call) queueUp(ctx context.Context, s waitRules, first *lease.Outcome) *lease.Failure {
-	l := c.line
-	w := c.newWaiter(s)
-	k := &queued{waiter: w}
-	w.kind = k
+func (w *waiter) newQueued() *queued {
+	return &queued{
+		line: w.line, nodes: w.nodes, lock: w.call.lock, rules: w.rules, redsync: w.redsync,
+		call: w.call, view: &w.view, tries: &w.tries, membership: &w.membership, inbox: &w.inbox,
+	}
+}
+
+// queueUp is like [waiter.run], but first enters the queue of the process. The parameter first is the outcome of an earlier
+// try of the call, or nil.
+func (w *waiter) queueUp(ctx context.Context, first *lease.Outcome) *lease.Failure {
+	q := w.newQueued()
+	w.kind = q
 	defer w.finish(ctx)
-	if first != nil {
-		k.adopt(first)
+	if done, failure := q.enter(ctx, first); done {
+		return failure
 	}
-	if w.last.Answers == nil && l.queue.ambiguous(ctx, s.queueName()) {
-		if done, failure := k.findHolder(ctx); done {
-			return failure
-		}
-	}
-	w.enter(ctx, holderOf(&w.last.Tally))
-	w.seating = l.queue.seatingOf(w.member)
-	if w.failure == nil {
+	if w.membership.ownFailure() == nil { // the call has made no try yet
 		return w.run(ctx)
 	}
-	switch {
-	case !w.seating.seated(): // any keys of the failed try would block the goroutine with the seat, which waits for a notification
-		k.release(ctx, true)
-	case w.last.Resent: // Exclusion: a late attempt can set the key, which is safe to release only if no lock had its value
-		k.release(ctx, false)
-	default:
-		k.resolve(ctx)
-	}
-	w.beginWait()
-	if !k.learnsReasonNext() {
+	q.resolveFirstTry(ctx)
+	w.call.beginWait(w.rules)
+	if !q.learnsReasonNext() {
 		w.sendReport(ctx)
 	}
 	if !w.tries.isLast() {
-		w.nextTry(false) // the first retry delay includes the time to join the queues
+		w.tries.next(false) // the first retry delay includes the time to join the queues
 	}
 	failure := w.run(ctx)
 	w.sendReport(ctx) // in case the call has ended before its next request
 	return failure
 }
 
-// learnsReasonNext reports whether a plain SET has found a key, and a request follows at once that tells whether the key ever
-// expires. A call without a time limit never returns an error, so only the report of its wait can name that reason.
-func (k *queued) learnsReasonNext() bool {
-	return k.failure.Has(lease.Taken) && k.last.Answers == nil && k.seating.seated()
+// enter finds the queue of the process for the lock, and enters that queue. If done is true, the call ends with that result.
+func (q *queued) enter(ctx context.Context, first *lease.Outcome) (done bool, failure *lease.Failure) {
+	if first != nil {
+		q.adopt(first)
+	}
+	if q.last.Answers == nil && q.membership.ambiguous(ctx) {
+		if done, failure := q.findHolder(ctx); done {
+			return true, failure
+		}
+	}
+	q.membership.enter(ctx, holderOf(&q.last.Tally))
+	q.membership.refresh()
+	return false, nil
 }
 
 // adopt records the outcome of a failed try that has not used the wait queues.
-func (k *queued) adopt(o *lease.Outcome) {
-	k.last = *o
-	k.failure = o.Failure
-	k.attempt = k.lease
-	k.attempt.Reuse()
+func (q *queued) adopt(o *lease.Outcome) {
+	q.last = *o
+	q.membership.recordFailure(o.Failure, o)
+	q.lease = q.call.lease
+	q.lease.Reuse()
 }
 
 // findHolder tries to acquire the lock without joining a queue. If the lock is taken, the value of its holder shows
 // whether other goroutines wait for the same lock. If done is true, the call ends with that result.
-func (k *queued) findHolder(ctx context.Context) (done bool, failure *lease.Failure) {
-	k.release(ctx, false)
-	if !k.leaveFree(ctx) {
-		return true, k.failed(ctx)
+func (q *queued) findHolder(ctx context.Context) (done bool, failure *lease.Failure) {
+	q.release(ctx, false)
+	if !q.waitOutGap(ctx) {
+		return true, q.call.giveUp(ctx, q.membership.lastFailure())
 	}
-	if failure := k.newLease(); failure != nil {
+	if failure := q.call.newLease(); failure != nil {
 		return true, failure
 	}
-	switch o := k.acquire(ctx, lease.Try{Explain: true}); {
+	switch o := q.call.acquire(ctx, lease.Try{Explain: true}); {
 	case o.Won:
 		return true, nil
 	case o.Ended || o.Permanent:
-		return true, k.lease.Abort(ctx, &o)
+		return true, q.call.abort(ctx, &o)
 	default:
-		k.adopt(&o)
+		q.adopt(&o)
 		return false, nil
 	}
 }
 
-// ask asks the nodes for the lock, and joins the wait queues of the nodes on which another client holds the lock.
-func (k *queued) ask(ctx context.Context) *lease.Failure {
-	if k.view.at.IsZero() && !k.leaveFree(ctx) {
-		return k.failed(ctx)
+// resolveFirstTry is like [queued.resolve] for a try that has not used the wait queues.
+func (q *queued) resolveFirstTry(ctx context.Context) {
+	switch {
+	case !q.membership.seated(): // any keys of the failed try would block the goroutine with the seat, which waits for a notification
+		q.release(ctx, true)
+	case q.last.Resent: // Exclusion: a late attempt can set the key, which is safe to release only if no lock had its value
+		q.release(ctx, false)
+	default:
+		q.resolve(ctx)
 	}
-	if k.attempt == nil {
-		if failure := k.newLease(); failure != nil {
+}
+
+// learnsReasonNext reports whether a plain SET has found a key, and a request follows at once that tells whether the key ever
+// expires. A call without a time limit never returns an error, so only the report of its wait can name that reason.
+func (q *queued) learnsReasonNext() bool {
+	return q.membership.ownFailure().Has(lease.Taken) && q.last.Answers == nil && q.membership.seated()
+}
+
+// ask asks the nodes for the lock, and joins the wait queues of the nodes on which another client holds the lock.
+func (q *queued) ask(ctx context.Context) *lease.Failure {
+	if !q.view.known() && !q.waitOutGap(ctx) {
+		return q.call.giveUp(ctx, q.membership.lastFailure())
+	}
+	if q.lease == nil {
+		if failure := q.call.newLease(); failure != nil {
 			return failure
 		}
-		k.attempt = k.lease
+		q.lease = q.call.lease
 	}
-	attempt := k.attempt
-	k.listen(ctx, attempt.Value()) // before the request, so that no notification is missed
-	entry := k.entry()
-	notices := k.takeNotices()
-	if len(k.member.prompt) > 0 {
-		<-k.member.prompt
-	}
-	k.line.queue.recordRequest(k.member)
-	k.last = k.acceptOrJoin(ctx, notices, entry)
-	if k.last.Unreachable() {
-		k.line.queue.forgetRefusal(k.member)
-	}
-	k.record(&k.last)
-	k.line.queue.recordValues(k.member, holderOf(&k.last.Tally), attempt.Value())
-	if k.last.Won {
-		k.recordRelease(notices)
+	q.inbox.listen(ctx, q.lease.Value()) // before the request, so that no notification is missed
+	entry := q.entry()
+	notices := q.inbox.takeNotices()
+	q.membership.recordRequest()
+	q.last = q.acceptOrJoin(ctx, notices, entry)
+	q.membership.recordAnswers(&q.last.Tally, q.lease.Value())
+	q.call.record(&q.last)
+	if q.last.Won {
+		q.redsync.recordRelease(q.view, notices, &q.last.Tally, q.lease.Value())
 	} else {
-		k.observe(ctx, entry.Listens)
+		q.observe(ctx, entry)
 	}
 	return nil
 }
 
 // acceptOrJoin accepts a grant among the notices, or else asks all nodes.
-func (k *queued) acceptOrJoin(ctx context.Context, notices []notice, entry lease.Entry) lease.Outcome {
-	if slices.ContainsFunc(notices, func(n notice) bool { return k.attempt.IsGrant(n.booking) }) {
-		return k.attempt.Accept(ctx)
+func (q *queued) acceptOrJoin(ctx context.Context, notices []notice, entry lease.Entry) lease.Outcome {
+	if slices.ContainsFunc(notices, func(n notice) bool { return q.lease.IsGrant(n.booking) }) {
+		return q.lease.Accept(ctx)
 	}
-	return k.attempt.Join(ctx, k.timed(lease.Try{Decides: k.tries.isLast()}), entry)
+	return q.lease.Join(ctx, q.call.timed(lease.Try{Decides: q.tries.isLast()}), entry)
 }
 
 // entry returns what the next request tells the wait queues about the client.
-func (k *queued) entry() lease.Entry {
+func (q *queued) entry() lease.Entry {
 	e := lease.Entry{
-		Waited:      min(k.countedWait(), time.Since(k.yielded)),
-		Listens:     !k.line.polled(k.Name) && !k.line.starved(), // applies only to the nodes that have a subscription
-		JumpsQueue:  k.view.place > 1 && k.view.soon.IsZero() && !k.agree(k.notices),
-		ExpectsFree: k.seating.wasFree && k.view.at.IsZero(),
-		Patient:     k.outlasts(pool.Reservation + pollSlack),
+		Waited:      min(q.membership.countedWait(), time.Since(q.yielded)),
+		Listens:     !q.redsync.besidePoller() && !q.line.starved(), // applies only to the nodes that have a subscription
+		JumpsQueue:  q.view.place > 1 && q.view.soon.IsZero() && !q.inbox.hasQuorum(),
+		ExpectsFree: q.membership.wasFree() && !q.view.known(),
+		Patient:     q.tries.outlasts(pool.Reservation + pollSlack),
 	}
-	if len(k.notices) == 0 { // a notification usually means a new turn
-		e.Turn = k.heldFor(time.Now())
+	if !q.inbox.hasNotices() { // a notification usually means a new turn
+		e.Turn = q.heldFor(time.Now())
 	}
-	if e.Waited >= pool.Overdue && !k.keepsDelays() {
-		e.PollsWithin = k.pollDelay(time.Now()) + 2*k.last.Elapsed + pollSlack
+	if e.Waited >= pool.Overdue && !q.redsync.keepsDelays() {
+		e.PollsWithin = q.pollDelay(time.Now()) + 2*q.last.Elapsed + pollSlack
 	}
 	return e
 }
 
-// observe updates the view after a request that has not acquired the lock.
-func (k *queued) observe(ctx context.Context, listens bool) {
-	o := &k.last
+// observe replaces the view after a request with the given entry has not acquired the lock.
+func (q *queued) observe(ctx context.Context, entry lease.Entry) {
+	o := &q.last
 	asked := time.Now().Add(-o.Elapsed)
-	k.line.recordPoller(k.Name, k.YieldsToPollers, &o.Tally)
-	k.attempt.WaitForRest(ctx, o, k.news) // the nodes that have not answered yet may have granted the lock
-	k.checkSubscriptions()
-	k.view = k.line.newView(&o.Tally, time.Now())
-	k.view.asked = asked
-	k.view.booked = o.Answers[0].Booked
-	if k.view.booked {
-		k.dropInvitations(k.attempt.Booking())
+	q.redsync.recordPoller(&o.Tally)
+	q.lease.WaitForRest(ctx, o, q.inbox.news) // the nodes that have not answered yet may have granted the lock
+	q.inbox.checkSubscriptions(&o.Tally)
+
+	q.view.update(&o.Tally, q.nodes.Rule, q.sign(entry), asked, time.Now())
+	if q.view.booked {
+		q.inbox.dropInvitations(q.lease.Booking())
 	}
-	k.view.listens = k.view.notified && listens
-	k.view.notified = k.view.listens && !k.line.releasedSilently(k.Name)
-	k.view.polls = !k.view.notified && o.Taken()
-	if holder := holderOf(&o.Tally); holder != k.holder || k.holderSince.IsZero() {
-		k.holder, k.holderSince = holder, k.view.at
+	if holder := holderOf(&o.Tally); holder != q.holder || q.holderSince.IsZero() {
+		q.holder = holder
+		q.holderSince = q.view.at
 	}
-	if k.view.listens || !k.keepsDelays() { // a call that listens polls only after silent releases
-		k.view.poll = k.pollDelay(k.view.at)
+	if q.view.listens() || !q.redsync.keepsDelays() { // a call that listens polls only after silent releases
+		q.view.pollEvery(q.pollDelay(q.view.at))
 	}
+}
+
+// sign returns how the client learns that the lock is free, after a request with the given entry.
+func (q *queued) sign(entry lease.Entry) sign {
+	switch {
+	case !q.last.Taken():
+		return bySchedule
+	case !entry.Listens, !quorumNotifies(&q.last.Tally, q.nodes):
+		return byPolls
+	case q.redsync.releasedSilently():
+		return byPollsAndNotices
+	}
+	return byNotices
 }
 
 // pollDelay returns how long the first client in a wait queue pauses between two polls, at the given time.
-func (k *queued) pollDelay(now time.Time) time.Duration {
-	return min(max(k.heldFor(now)/pollShare, minPoll), maxPoll)
+func (q *queued) pollDelay(now time.Time) time.Duration {
+	return min(max(q.heldFor(now)/pollShare, minPoll), maxPoll)
 }
 
 // heldFor returns how long ago the nodes first reported the holder of their latest answers.
-func (k *queued) heldFor(now time.Time) time.Duration {
-	if k.holderSince.IsZero() {
+func (q *queued) heldFor(now time.Time) time.Duration {
+	if q.holderSince.IsZero() {
 		return 0
 	}
-	return now.Sub(k.holderSince)
+	return now.Sub(q.holderSince)
 }
 
 // try implements [kind]. The request of ask has already tried to acquire the lock.
-func (k *queued) try(ctx context.Context) (done bool, failure *lease.Failure) {
-	o := &k.last
+func (q *queued) try(ctx context.Context) (done bool, failure *lease.Failure) {
+	o := &q.last
 	switch {
 	case o.Won:
-		k.endAttempt()
+		q.endAttempt()
 		return true, nil
 	case o.Ended:
-		k.endAttempt()
-		return true, k.interrupted(ctx, k.lease.Abort(ctx, o))
-	case o.Permanent || k.tries.over():
-		k.endAttempt()
-		return true, k.abortLastTry(ctx)
+		q.endAttempt()
+		failure := q.call.abort(ctx, o)
+		return true, q.call.interrupted(ctx, failure, q.membership.lastFailure())
+	case o.Permanent || q.tries.over():
+		q.endAttempt()
+		return true, q.call.abortLastTry(ctx, o)
 	}
-	k.resolve(ctx)
+	q.resolve(ctx)
 	return false, o.Failure
 }
 
 // next implements [kind].
-func (k *queued) next() plan {
-	if k.view.at.IsZero() {
+func (q *queued) next() plan {
+	if !q.view.known() {
 		return plan{at: atOnce}
 	}
-	if !k.seating.first { // the first reader of the process watches the lock for the others
-		return plan{at: k.view.soon}
+	if !q.membership.first() { // the first reader of the process watches the lock for the others
+		return plan{at: q.view.soon}
 	}
-	at := k.view.next(k.lock.Expiry, k.CustomDelays)
-	if k.YieldsToPollers {
-		at = afterFree(at)
-	}
-	return plan{at, !k.view.skipsTry(k.CustomDelays)}
+	at := q.view.next(q.lock.Expiry, q.rules.CustomDelays)
+	return plan{at: q.redsync.outsideGap(at), retries: !q.view.skipsTry(q.rules.CustomDelays)}
 }
 
+// latest implements [kind].
+func (q *queued) latest() *lease.Outcome { return &q.last }
+
 // leave implements [kind].
-func (k *queued) leave(ctx context.Context) { k.release(ctx, true) }
+func (q *queued) leave(ctx context.Context) { q.release(ctx, true) }
 
 // release deletes any keys that the current attempt has set, and leaves the wait queues of the nodes. If handOver is
 // true, the nodes hand the lock to the next client.
-func (k *queued) release(ctx context.Context, handOver bool) {
-	if attempt := k.attempt; attempt != nil {
-		k.endAttempt()
-		attempt.Leave(ctx, &k.last, handOver)
+func (q *queued) release(ctx context.Context, handOver bool) {
+	if used := q.lease; used != nil {
+		q.endAttempt()
+		used.Leave(ctx, &q.last, handOver)
 	}
 }
 
-// endAttempt stops the notifications for the current attempt, and clears k.attempt.
-func (k *queued) endAttempt() {
-	k.stopListening()
-	k.attempt = nil
+// endAttempt stops the notifications for the current attempt, and clears q.lease.
+func (q *queued) endAttempt() {
+	q.inbox.stopListening()
+	q.lease = nil
 }

@@ -37,9 +37,6 @@ func (l *Line) handsOver(name string, hasSuccessor bool) bool {
 	return !inGap && !l.polled(name)
 }
 
-// leftFree reports whether the lock is in a gap of this process.
-func (l *Line) leftFree(name string) bool { return l.observations().of(name).gap.lasts() }
-
 // afterFree returns the earliest time at which a call with waitRules.YieldsToPollers is allowed to acquire a contended lock. The
 // result is never before t.
 func afterFree(t time.Time) time.Time {
@@ -55,40 +52,54 @@ func nextGap(t time.Time) time.Time {
 	return t.Add(freeEvery - freeFor - sinceEnd)
 }
 
-// leaveFree blocks a call with waitRules.YieldsToPollers during the short, recurring period in which the lock is left to polling
+// waitOutGap blocks a call with waitRules.YieldsToPollers during the short, recurring period in which the lock is left to polling
 // clients. It does so only if other calls are known to wait for this lock, and if the call can wait until the period
 // ends. It returns false if ctx has ended or the Locker was closed meanwhile.
-func (k *queued) leaveFree(ctx context.Context) bool {
+func (q *queued) waitOutGap(ctx context.Context) bool {
 	end := afterFree(time.Now())
-	inDemand := k.waited || k.line.leftFree(k.Name)
-	if !k.YieldsToPollers || !inDemand || earliest(k.tries.until, k.Span.deadline).Before(end) {
+	inDemand := q.call.waited() || q.redsync.leftFree()
+	if !q.rules.YieldsToPollers || !inDemand || q.tries.end().Before(end) {
 		return true
 	}
-	if time.Now().Before(end) && len(k.line.nodes.All) > 1 {
-		k.release(ctx, false) // the keys of a split vote would block the polling clients
+	if time.Now().Before(end) && len(q.nodes.All) > 1 {
+		q.release(ctx, false) // the keys of a split vote would block the polling clients
 	}
-	return pause(ctx, k.line.closed, time.Until(end))
+	return pause(ctx, q.line.closed, time.Until(end))
+}
+
+// leftFree reports whether the lock is in a gap of this process.
+func (c compat) leftFree() bool { return c.line.observations().of(c.rules.Name).gap.lasts() }
+
+// outsideGap returns when a call in the wait queues sends a request that is due at t.
+func (c compat) outsideGap(t time.Time) time.Time {
+	if c.rules.YieldsToPollers {
+		return afterFree(t)
+	}
+	return t
 }
 
 // meetsGap reports whether a call in the wait queues would postpone a request that is due after the given delay.
-func (k *queued) meetsGap(delay time.Duration) bool {
+func (c compat) meetsGap(delay time.Duration) bool {
 	due := time.Now().Add(delay)
-	return k.YieldsToPollers && !k.view.at.IsZero() && afterFree(due).After(due)
+	return c.outsideGap(due).After(due)
 }
 
 // recordPoller checks whether the answers in t show that the lock is held by a client that polls instead of using wait
 // queues. If so, it records this fact for the duration pollerTTL. A call with waitRules.YieldsToPollers takes each value of another
 // library for such a client, because programs can generate the values of redsync themselves.
-func (l *Line) recordPoller(name string, yields bool, t *round.Tally) {
+func (c compat) recordPoller(t *round.Tally) {
 	for _, a := range t.Answers {
 		if a.Owner == pool.ReadersMarker {
 			continue
 		}
-		if owner.IsRedsync(a.Owner) || (yields && a.Owner != "" && !owner.IsOurs(a.Owner)) {
-			l.observations().record(name, func(o *observation) { o.polled = periodOf(pollerTTL) })
+		if owner.IsRedsync(a.Owner) || (c.rules.YieldsToPollers && a.Owner != "" && !owner.IsOurs(a.Owner)) {
+			c.line.observations().record(c.rules.Name, func(o *observation) { o.polled = periodOf(pollerTTL) })
 		}
 	}
 }
 
 // polled reports whether a client that only polls has held the lock in the last minute.
 func (l *Line) polled(name string) bool { return l.observations().of(name).polled.lasts() }
+
+// besidePoller is like [Line.polled] for the lock of the call.
+func (c compat) besidePoller() bool { return c.line.polled(c.rules.Name) }

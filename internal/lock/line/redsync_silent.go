@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -26,38 +27,38 @@ const silentTTL = time.Minute
 // or no release of a short lock would count as silent.
 const marginDivisor = 4
 
-// recordRelease records whether the previous holder has released the lock silently. It is called when a request has
-// acquired the lock, while k.view still describes the request before that one. The notices have arrived between the two.
+// recordRelease records whether the previous holder has released the lock silently. A request with the given value has
+// acquired the lock with the answers t. The view before describes the request before that one, and the notices have arrived
+// between the two.
+//
 // Only calls of the drop-in look for silent releases, because redsync copes with them.
-func (k *queued) recordRelease(notices []notice) {
+func (c compat) recordRelease(before *view, notices []notice, t *round.Tally, value string) {
 	switch {
-	case k.foundReservation():
-		k.line.observations().amend(k.Name, func(o *observation) { o.suspect = period{} })
-	case !k.YieldsToPollers, !k.view.listens:
+	case foundReservation(t, value):
+		c.line.observations().amend(c.rules.Name, func(o *observation) { o.suspect = period{} })
+	case !c.rules.YieldsToPollers, !before.listens():
 	case len(notices) > 0: // on a slow server, the reservation can expire before the request arrives
-	case k.expectsHandoff(time.Now()):
-		k.line.observations().record(k.Name, (*observation).countSilentRelease)
+	case c.expectsHandoff(before, time.Now()):
+		c.line.observations().record(c.rules.Name, (*observation).countSilentRelease)
 	}
 }
 
-// foundReservation reports whether the latest request has found its own value on any node. The inbox cannot show a
+// foundReservation reports whether a request has found its own value on any node. The inbox cannot show a
 // handoff, because a request can overtake the notification.
-func (k *queued) foundReservation() bool {
-	value := k.attempt.Value()
-	return slices.ContainsFunc(k.last.Answers, func(a pool.Answer) bool { return a.Owner == value })
+func foundReservation(t *round.Tally, value string) bool {
+	return slices.ContainsFunc(t.Answers, func(a pool.Answer) bool { return a.Owner == value })
 }
 
 // expectsHandoff reports whether a silent release is the likely reason that a client that listens has found the lock free.
-func (k *queued) expectsHandoff(now time.Time) bool {
-	v := &k.view
+func (c compat) expectsHandoff(v *view, now time.Time) bool {
 	// The estimate v.free is late by the time that the answers took. If v.free is unknown, mayExpire is long past.
-	mayExpire := v.free.Add(-min(tryEvery, k.lock.Expiry/marginDivisor))
+	mayExpire := v.free.Add(-min(tryEvery, c.lock.Expiry/marginDivisor))
 	// From v.soon, a split vote or a lost subscription can explain a free lock. In a gap, holders leave the lock free,
 	// and slow answers can be older than that gap.
 	mayBeFree := earliest(mayExpire, v.soon, nextGap(v.asked))
 	// Further back, the reservation of a frozen client can expire unseen. But with several nodes, the clients ahead may be
 	// gone: the winner of a split vote stays in a wait queue if its release is silent.
-	mayBeNext := v.place <= 1 || len(k.line.nodes.All) > 1
+	mayBeNext := v.place <= 1 || len(c.line.nodes.All) > 1
 	return mayBeNext && now.Before(mayBeFree)
 }
 
@@ -70,4 +71,4 @@ func (o *observation) countSilentRelease() {
 }
 
 // releasedSilently reports whether the lock was released silently twice in a row during the last silentTTL.
-func (l *Line) releasedSilently(name string) bool { return l.observations().of(name).silent.lasts() }
+func (c compat) releasedSilently() bool { return c.line.observations().of(c.rules.Name).silent.lasts() }

@@ -39,7 +39,7 @@ type lockQueue struct {
 
 // A member represents one waiting goroutine in a processQueue.
 type member struct {
-	*waitRules
+	rules *waitRules
 
 	changed chan struct{} // signals that the goroutine must look at its seating again; has room for one signal
 	prompt  chan struct{} // signals that the lock may be free; has room for one signal
@@ -47,7 +47,7 @@ type member struct {
 	grants  atomic.Bool   // the argument of the latest followRelease
 
 	// The mu of the processQueue guards these fields.
-	scopedName
+	key     scopedName
 	queue   *lockQueue
 	list    *members      // the list of queue that contains the member; nil after the member was removed
 	element *list.Element // in list
@@ -118,7 +118,7 @@ func (m *member) followRelease(grants bool) {
 // stale reports whether the goroutine must give way to others. A writer that waits for readers stays, because further
 // readers would enter at once, and the next writer would have to wait for them.
 func (m *member) stale(o overload, now time.Time) bool {
-	return o.presses(m.Span) && !m.KeepsValue && !m.behindReaders && !now.Before(m.Span.halfway())
+	return o.presses(m.rules.Span) && !m.rules.KeepsValue && !m.behindReaders && !now.Before(m.rules.Span.halfway())
 }
 
 func (l *lockQueue) len() int {
@@ -146,7 +146,7 @@ func (l *lockQueue) all() (all []*member) {
 // add appends m, which has no seat until the next call of assignSeats.
 func (l *lockQueue) add(m *member, o overload) {
 	m.queue = l
-	if o.presses(m.Span) {
+	if o.presses(m.rules.Span) {
 		m.moveTo(&l.fresh)
 	} else {
 		m.moveTo(&l.unpressed)
@@ -206,7 +206,7 @@ func (l *lockQueue) replaceStale(o overload, now time.Time) {
 		case l.fresh.Len() > 0:
 			l.replace(m, l.fresh.first(), o)
 		case l.unpressed.Len() == 0:
-			m.setRank(m.Span.deadline) // behind each client that comes in time
+			m.setRank(m.rules.Span.deadline) // behind each client that comes in time
 		case m.rank.After(now): // at the end of the nodes' queues, m cannot stand in for an unpressed goroutine
 			l.replace(m, l.unpressed.first(), o)
 		}
@@ -222,13 +222,13 @@ func (l *lockQueue) replace(m, successor *member, o overload) {
 
 // sort makes sure that the first goroutine of each list without seats still belongs there.
 func (l *lockQueue) sort(o overload, now time.Time) {
-	for m := l.unpressed.first(); m != nil && o.presses(m.Span); m = l.unpressed.first() {
+	for m := l.unpressed.first(); m != nil && o.presses(m.rules.Span); m = l.unpressed.first() {
 		m.moveTo(&l.fresh) // m has come before the process noticed the overload
 	}
-	for m := l.fresh.first(); m != nil && !m.Span.fresh(now); m = l.fresh.first() {
+	for m := l.fresh.first(); m != nil && !m.rules.Span.fresh(now); m = l.fresh.first() {
 		m.moveTo(&l.late)
 	}
-	for m := l.late.first(); m != nil && m.Span.misjudged(); m = l.late.first() {
+	for m := l.late.first(); m != nil && m.rules.Span.misjudged(); m = l.late.first() {
 		m.moveTo(&l.unpressed)
 	}
 }
@@ -236,11 +236,11 @@ func (l *lockQueue) sort(o overload, now time.Time) {
 // seat gives a seat to m. A pressed goroutine also stands in for the unpressed ones, which must not lose their order.
 func (l *lockQueue) seat(m *member, o overload) {
 	m.moveTo(&l.seated)
-	rank := m.Span.since
-	if o.presses(m.Span) {
+	rank := m.rules.Span.since
+	if o.presses(m.rules.Span) {
 		rank = earliest(rank, o.since)
 		if unpressed := l.unpressed.first(); unpressed != nil {
-			rank = earliest(rank, unpressed.Span.since)
+			rank = earliest(rank, unpressed.rules.Span.since)
 		}
 	}
 	m.setRank(rank)

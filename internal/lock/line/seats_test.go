@@ -11,9 +11,9 @@ func TestSeatUnderOverload(t *testing.T) {
 	now := time.Now()
 	o := overload{until: now.Add(time.Minute), limit: time.Second}
 	call := func(l *lockQueue, waited time.Duration, deadline bool) *member {
-		p := &member{waitRules: &waitRules{Span: Span{since: now.Add(-waited)}}}
+		p := &member{rules: &waitRules{Span: Span{since: now.Add(-waited)}}}
 		if deadline {
-			p.Span.deadline = p.Span.since.Add(time.Second)
+			p.rules.Span.deadline = p.rules.Span.since.Add(time.Second)
 		}
 		l.add(p, o)
 		return p
@@ -26,7 +26,7 @@ func TestSeatUnderOverload(t *testing.T) {
 		call(l, 100*ms, true)
 		l.assignSeats(o, now)
 		if got := l.seated.first(); got != want {
-			t.Errorf("the call with the seat has waited for %v, want 200ms", now.Sub(got.Span.since))
+			t.Errorf("the call with the seat has waited for %v, want 200ms", now.Sub(got.rules.Span.since))
 		}
 	})
 
@@ -34,8 +34,8 @@ func TestSeatUnderOverload(t *testing.T) {
 		l := &lockQueue{seats: 1}
 		patient, stale := call(l, 900*ms, false), call(l, 600*ms, true)
 		l.assignSeats(o, now)
-		if l.seated.first() != stale || !stale.rank.Equal(patient.Span.since) {
-			t.Errorf("the stale call has the rank %v, want %v", stale.rank, patient.Span.since)
+		if l.seated.first() != stale || !stale.rank.Equal(patient.rules.Span.since) {
+			t.Errorf("the stale call has the rank %v, want %v", stale.rank, patient.rules.Span.since)
 		}
 	})
 

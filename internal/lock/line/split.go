@@ -26,60 +26,60 @@ const maxDoublings = 8
 // keys that the attempt has set, and whether the client soon asks the nodes again. If possible, the client keeps using
 // the same lock value. The wait queues identify clients by their values, so a client with a new value would have to
 // join them again.
-func (k *queued) resolve(ctx context.Context) {
-	o := &k.last
+func (q *queued) resolve(ctx context.Context) {
+	o := &q.last
 	base := max(o.Elapsed, minPoll)
-	mine := o.Votes.Yes | k.attempt.Granted() // a node may have granted the lock after the attempt had failed
+	mine := o.Votes.Yes | q.lease.Granted() // a node may have granted the lock after the attempt had failed
 	switch {
 	// The lock was granted too late, or without the required fencing token or restart guard.
-	case o.Verdict == quorum.Won, k.line.nodes.Direct && o.NoVote != 0:
-		k.release(ctx, false)
+	case o.Verdict == quorum.Won, q.nodes.Direct && o.NoVote != 0:
+		q.release(ctx, false)
 		return
-	case mine == 0 && k.reusable():
+	case mine == 0 && q.reusable():
 		if mayHaveGranted(&o.Tally) {
-			k.askSoon(base)
+			q.askSoon(base)
 		} else {
-			k.splits = 0
+			q.splits = 0
 		}
 		return
 	}
-	standing := standingOf(&o.Tally, k.line.nodes, k.attempt.Value(), mine)
-	longestLeaderDelay := base * 3 / 2                       // a leader asks again after half of base, plus a random time of up to base
-	if standing == leads && k.meetsGap(longestLeaderDelay) { // the leader would keep its keys during the whole gap
+	standing := standingOf(&o.Tally, q.nodes, q.lease.Value(), mine)
+	longestLeaderDelay := base * 3 / 2                                                 // a leader asks again after half of base, plus a random time of up to base
+	if standing == leads && q.view.known() && q.redsync.meetsGap(longestLeaderDelay) { // the leader would keep its keys during the whole gap
 		standing = behind
 	}
-	readerSplit := k.Readers > 0 && mine != 0 && standing != taken
+	readerSplit := q.rules.Readers > 0 && mine != 0 && standing != taken
 	switch {
-	case readerSplit && k.splits > 0: // after the first split, a release may only have been under way
-		k.yield(ctx)
-	case !k.reusable():
-		k.release(ctx, false)
-	case readerSplit, standing == leads && k.splits < maxSplits:
-		k.splits++
-		k.view.soon = time.Now().Add(base/2 + k.lock.Machine.N(base))
+	case readerSplit && q.splits > 0: // after the first split, a release may only have been under way
+		q.yield(ctx)
+	case !q.reusable():
+		q.release(ctx, false)
+	case readerSplit, standing == leads && q.splits < maxSplits:
+		q.splits++
+		q.view.askWithin(base/2 + q.lock.Machine.N(base))
 		return
-	case !k.attempt.GiveBack(ctx, o, mine):
-		k.release(ctx, false)
+	case !q.lease.GiveBack(ctx, o, mine):
+		q.release(ctx, false)
 	}
 	if standing == taken || mine == 0 {
-		k.splits = 0
+		q.splits = 0
 		return
 	}
-	k.askSoon(base)
+	q.askSoon(base)
 }
 
 // yield makes a reader leave all queues, and count as a new arrival. With their old ranks, readers would keep entering on
 // one node while a writer keeps another one, and neither side would reach a quorum.
-func (k *queued) yield(ctx context.Context) {
-	k.release(ctx, true)
-	k.yielded = time.Now()
+func (q *queued) yield(ctx context.Context) {
+	q.release(ctx, true)
+	q.yielded = time.Now()
 }
 
 // askSoon makes the client ask the nodes again after a random delay. Because the delay is random, clients that have
 // split a vote do not all ask again at the same time. The delay grows with each split vote.
-func (k *queued) askSoon(base time.Duration) {
-	k.splits++
-	k.view.soon = time.Now().Add(base + k.lock.Machine.N(base<<min(k.splits, maxDoublings)))
+func (q *queued) askSoon(base time.Duration) {
+	q.splits++
+	q.view.askWithin(base + q.lock.Machine.N(base<<min(q.splits, maxDoublings)))
 }
 
 // mayHaveGranted reports whether any node may have granted the lock without its answer reaching the client.
@@ -99,9 +99,9 @@ func mayHaveGranted(t *round.Tally) bool {
 // it is not yet known whether a node supports wait queues, the client reuses the value only if it is sure that it has
 // no key on that node. A pool with notifications accepts such an acquire in any case, because hand-overs depend on that.
 // So if that pool's node is down, the client keeps its value, and thereby its place on the other nodes.
-func (k *queued) reusable() bool {
-	o := &k.last
-	for i, n := range k.line.nodes.All {
+func (q *queued) reusable() bool {
+	o := &q.last
+	for i, n := range q.nodes.All {
 		hasNot := o.Votes.No.Has(i) && (!o.Unknown.Has(i) || request.Refused(o.Errs[i]))
 		switch n.Queue() {
 		case node.QueueUnknown:

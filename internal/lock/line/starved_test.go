@@ -12,14 +12,15 @@ import (
 func TestOnlyAStarvedProcessStopsListening(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(new(round.Nodes), []*Shared{new(Shared)}, nil)
-		k := &queued{waiter: l.newCall(nil).newWaiter(waitRules{Name: "n"})}
+		w := l.newCall(nil).newWaiter(&waitRules{Name: "n"})
+		q := w.newQueued()
 		want := func(when string, listens bool) {
-			if got := k.entry().Listens; got != listens {
+			if got := q.entry().Listens; got != listens {
 				t.Errorf("%s: got Listens %v, want %v", when, got, listens)
 			}
 		}
-		k.sleep(t.Context(), time.Now().Add(time.Second))
-		k.sleep(t.Context(), time.Now().Add(-time.Second))
+		w.sleep(t.Context(), time.Now().Add(time.Second))
+		w.sleep(t.Context(), time.Now().Add(-time.Second))
 		l.recordWakeUp(20 * time.Millisecond)
 		want("on time", true)
 		l.recordWakeUp(200 * time.Millisecond)

@@ -3,33 +3,38 @@ package line
 import (
 	"math"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/lease"
 )
 
 // tries counts the tries of a call. A try is the end of a retry delay, whether or not the goroutine then sends a request.
 // Requests for other reasons do not count.
 type tries struct {
-	current int
-	limit   int
+	lock    *lease.Lock
+	rules   *waitRules
+	redsync compat
 	until   time.Time // when the last try is due, because of MaxWait
-	due     time.Time // when the next try is due; zero if its delay has not begun
 
-	padding time.Duration // how much longer than its retry delay the latest request was put off: see [waiter.saved]
-
-	// observable means that the user can tell how many tries there were. Otherwise, tries without a request are left out.
-	observable bool
+	current int
+	due     time.Time     // when the next try is due; zero if its delay has not begun
+	padding time.Duration // how much longer than its retry delay the latest request was put off: see [compat.padding]
 }
 
-func newTries(s *waitRules) tries {
-	t := tries{current: 1, limit: s.Tries, until: s.Span.since.Add(s.MaxWait), observable: s.Tries != math.MaxInt || s.CustomDelays}
-	t.count(time.Now())
+func newTries(lock *lease.Lock, rules *waitRules, redsync compat) tries {
+	t := tries{lock: lock, rules: rules, redsync: redsync, until: rules.Span.since.Add(rules.MaxWait), current: 1}
+	t.count(time.Now(), true)
 	return t
 }
 
-// count reports whether a retry delay has ended, and then counts a try.
-func (t *tries) count(now time.Time) bool {
+// count reports whether a retry delay has ended, and then counts a try. The parameter seated tells whether the goroutine has
+// a seat.
+func (t *tries) count(now time.Time, seated bool) bool {
+	if !seated && t.isDue(now) && t.redsync.waitsOutStall(now) {
+		t.due = now.Add(stallStep)
+	}
 	switch {
 	case !now.Before(t.until):
-		t.current = t.limit
+		t.current = t.rules.Tries
 	case t.isDue(now):
 		t.current++
 	default:
@@ -39,36 +44,40 @@ func (t *tries) count(now time.Time) bool {
 	return true
 }
 
+// next begins the retry delay if needed, and returns when the next try is due. The parameter sends tells whether that try
+// will send a request.
+func (t *tries) next(sends bool) time.Time {
+	switch {
+	case !sends && !t.observable():
+		t.due = time.Time{}
+	case !t.due.IsZero():
+	case sends:
+		t.padding = t.redsync.padding(t.padding)
+		t.due = time.Now().Add(t.lock.WaitingDelay(t.current)).Add(t.padding)
+	default: // a delay of 0 without a request would be a busy loop
+		t.due = time.Now().Add(max(t.lock.WaitingDelay(t.current), minPoll)).Add(t.redsync.saved(2))
+	}
+	return earliest(t.due, t.until)
+}
+
+// observable reports whether the user can tell how many tries there were. Otherwise, tries without a request are left out.
+func (t *tries) observable() bool { return t.rules.Tries != math.MaxInt || t.rules.CustomDelays }
+
 // isDue reports whether a retry delay has ended.
 func (t *tries) isDue(now time.Time) bool { return !t.due.IsZero() && !now.Before(t.due) }
 
 // isLast reports whether the call fails if its next request does not lead to the lock.
-func (t *tries) isLast() bool { return t.current >= t.limit }
+func (t *tries) isLast() bool { return t.current >= t.rules.Tries }
 
 // over reports whether the call may not wait any longer.
 func (t *tries) over() bool { return t.isLast() || !time.Now().Before(t.until) }
 
-// outlasts reports whether the call is sure to keep trying for longer than d.
-func (w *waiter) outlasts(d time.Duration) bool {
-	t := &w.tries
-	hasTime := time.Until(earliest(t.until, w.Span.deadline)) > d
-	hasTries := t.limit-t.current > int(d/max(w.ShortestDelay, 1))
-	return hasTime && hasTries
-}
+// end returns when the maximum wait ends, or when the caller leaves, whichever comes first.
+func (t *tries) end() time.Time { return earliest(t.until, t.rules.Span.deadline) }
 
-// nextTry begins the retry delay if needed, and returns when the next try is due. The argument tells whether that try
-// will send a request.
-func (w *waiter) nextTry(sends bool) time.Time {
-	t := &w.tries
-	switch {
-	case !sends && !t.observable:
-		t.due = time.Time{}
-	case !t.due.IsZero():
-	case sends:
-		t.padding = min(w.saved(1), t.padding+paddingStep)
-		t.due = time.Now().Add(w.lock.WaitingDelay(t.current)).Add(t.padding)
-	default: // a delay of 0 without a request would be a busy loop
-		t.due = time.Now().Add(max(w.lock.WaitingDelay(t.current), minPoll)).Add(w.saved(2))
-	}
-	return earliest(t.due, t.until)
+// outlasts reports whether the call is sure to keep trying for longer than d.
+func (t *tries) outlasts(d time.Duration) bool {
+	hasTime := time.Until(t.end()) > d
+	hasTries := t.rules.Tries-t.current > int(d/max(t.rules.ShortestDelay, 1))
+	return hasTime && hasTries
 }

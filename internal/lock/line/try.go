@@ -25,14 +25,20 @@ func (c *call) tryNow(ctx context.Context, last bool) (lease.Outcome, *lease.Fai
 	return c.settle(ctx, start, maxSplits, o, failure)
 }
 
-// abortLastTry ends a wait whose last try has failed, and returns nil if the call has acquired the lock after all. If all
-// contenders of a split vote gave up, the lock would stay free. Counted tries are never repeated.
-func (w *waiter) abortLastTry(ctx context.Context) *lease.Failure {
-	failure := w.lease.Abort(ctx, &w.last)
-	if w.last.Votes.Yes == 0 || w.lock.CountsTries() {
+// tryPermit is like tryNow for the permit with the given number.
+func (c *call) tryPermit(ctx context.Context, permit int, last bool) (lease.Outcome, *lease.Failure) {
+	c.permit = permit
+	return c.tryNow(ctx, last)
+}
+
+// abortLastTry ends a wait whose last try has failed with the outcome o, and returns nil if the call has acquired the lock after
+// all. If all contenders of a split vote gave up, the lock would stay free. Counted tries are never repeated.
+func (c *call) abortLastTry(ctx context.Context, o *lease.Outcome) *lease.Failure {
+	failure := c.abort(ctx, o)
+	if o.Votes.Yes == 0 || c.lock.CountsTries() {
 		return failure
 	}
-	w.last, failure = w.settle(ctx, w.Span.since, maxLastSplits, w.last, failure)
+	_, failure = c.settle(ctx, c.span.since, maxLastSplits, *o, failure)
 	return failure
 }
 
@@ -75,7 +81,7 @@ func (c *call) acquireOrAbort(ctx context.Context, decides bool) (lease.Outcome,
 	if o.Won {
 		return o, nil
 	}
-	failure := c.lease.Abort(ctx, &o)
+	failure := c.abort(ctx, &o)
 	return o, failure
 }
 

@@ -44,25 +44,43 @@ const (
 	expiryEach = 50 * time.Millisecond
 )
 
-// A view summarizes the latest answers of the nodes to a waiting client.
-type view struct {
-	asked    time.Time // when the request was sent
-	at       time.Time // when the nodes answered; zero before the first request
-	place    int       // the client's best place in any queue, from 1; pool.Joined if unknown; 0 without queues
-	listens  bool      // a quorum of the nodes would notify the client of a handoff of the plain lock
-	notified bool      // a quorum of the nodes notifies the client, and the client relies on that
-	booked   bool      // the only node has stored the client's booking
-	free     time.Time // when the keys on a quorum of the nodes are due to expire; zero if unknown
-	soon     time.Time // when to ask again because the lock may be free; zero if another client holds it
+// A sign tells how a waiting client learns that the lock is free.
+type sign int
 
-	polls bool          // another client holds the plain lock, and the nodes do not notify this client
-	poll  time.Duration // the delay between two polls of the first client in the queue; 0 if only retry delays count
+const (
+	bySchedule        sign = iota // no holder of the plain lock is known, or the client is not notified of permits
+	byPolls                       // another client holds the plain lock, and no quorum notifies this client
+	byPollsAndNotices             // a quorum would notify the client, but the lock is released silently: see silentTTL
+	byNotices                     // a quorum notifies the client, and the client relies on that
+)
+
+// A view summarizes the latest answers of the nodes to a waiting client, and tells when that client must ask again.
+type view struct {
+	asked  time.Time     // when the request was sent
+	at     time.Time     // when the nodes answered; zero before the first request
+	place  int           // the client's best place in any queue, from 1; pool.Joined if unknown; 0 without queues
+	learns sign          // how the client learns that the lock is free
+	booked bool          // the only node has stored the client's booking
+	free   time.Time     // when the keys on a quorum of the nodes are due to expire; zero if unknown
+	soon   time.Time     // when to ask again because the lock may be free; zero if another client holds it
+	poll   time.Duration // the delay between two polls of the first client in the queue; 0 if only retry delays count
 }
 
-// newView summarizes the answers in t. The second argument is the time at which the last answer arrived.
-func (l *Line) newView(t *round.Tally, now time.Time) view {
-	v := view{at: now}
-	var notifying, gone quorum.Set
+// known reports whether the view contains any answers.
+func (v *view) known() bool { return !v.at.IsZero() }
+
+func (v *view) notified() bool { return v.learns == byNotices }
+func (v *view) listens() bool  { return v.learns == byNotices || v.learns == byPollsAndNotices }
+func (v *view) polls() bool    { return v.learns == byPolls || v.learns == byPollsAndNotices }
+
+// forget makes the view unknown.
+func (v *view) forget() { *v = view{} }
+
+// update replaces the view by the answers t for a plain lock. The request was sent at the time asked, and the last answer
+// has arrived now.
+func (v *view) update(t *round.Tally, rule quorum.Rule, learns sign, asked, now time.Time) {
+	*v = view{asked: asked, at: now, learns: learns, booked: t.Answers[0].Booked}
+	var gone quorum.Set
 	type end struct {
 		node int
 		at   time.Time
@@ -76,18 +94,13 @@ func (l *Line) newView(t *round.Tally, now time.Time) view {
 			// The node reports whole milliseconds, so the key can last up to a millisecond longer.
 			ends = append(ends, end{i, now.Add(a.TTL).Add(time.Millisecond)})
 		}
-		if a.State != pool.Other || a.Place == 0 {
+		if !joined(a) {
 			continue
-		}
-		if l.nodes.All[i].Notifies() {
-			notifying = notifying.With(i)
 		}
 		if v.place == 0 || v.place == pool.Joined || a.Place > 0 && a.Place < v.place {
 			v.place = a.Place
 		}
 	}
-	rule := l.nodes.Rule
-	v.notified = rule.Judge(quorum.Votes{Yes: notifying}) == quorum.Won
 	slices.SortFunc(ends, func(a, b end) int { return a.at.Compare(b.at) })
 	for _, e := range ends {
 		gone = gone.With(e.node)
@@ -96,14 +109,37 @@ func (l *Line) newView(t *round.Tally, now time.Time) view {
 			break
 		}
 	}
-	return v
 }
+
+// joined reports whether a node has put the client into its wait queue for a plain lock.
+func joined(a pool.Answer) bool { return a.State == pool.Other && a.Place != 0 }
+
+// quorumNotifies reports whether a quorum of the nodes has put the client into its wait queues, and can notify that client.
+func quorumNotifies(t *round.Tally, nodes *round.Nodes) bool {
+	var votes quorum.Votes
+	for i, a := range t.Answers {
+		votes.Cast(i, joined(a) && nodes.All[i].Notifies())
+	}
+	return nodes.Rule.Judge(votes) == quorum.Won
+}
+
+// addWindow adds the answers for some permits of a lock, which have arrived now. The time free is when the first of
+// those permits expires, or zero.
+func (v *view) addWindow(now time.Time, place int, learns sign, free time.Time) {
+	v.at = now
+	v.place = place
+	v.learns = learns
+	v.free = earliest(v.free, free)
+}
+
+// pollEvery sets the delay between two polls of the first client in the queue, until the next update.
+func (v *view) pollEvery(delay time.Duration) { v.poll = delay }
 
 // skipsTry reports whether the client can rely on notifications instead of sending a request after each retry delay.
 // The lock can also become free without a notification, so the client still sends a request at the time given by
 // [view.next]. For customDelays, see [waitRules].
 func (v *view) skipsTry(customDelays bool) bool {
-	return v.notified && (v.place > 1 || v.place == 1 && !customDelays)
+	return v.notified() && (v.place > 1 || v.place == 1 && !customDelays)
 }
 
 // next returns the time at which the client must ask the nodes again, even if its retry delay has not passed.
@@ -116,12 +152,12 @@ func (v *view) next(expiry time.Duration, customDelays bool) time.Time {
 	}
 	earlier(v.soon)
 	switch {
-	case v.notified && v.place > 1:
+	case v.notified() && v.place > 1:
 		earlier(v.at.Add(watchEvery))
 	case v.skipsTry(customDelays):
 		earlier(v.at.Add(tryEvery))
 	case v.poll == 0:
-	case v.place != 0 && !v.notified && v.soon.IsZero(): // polls must not cut short the random delay after a split vote
+	case v.place != 0 && !v.notified() && v.soon.IsZero(): // polls must not cut short the random delay after a split vote
 		place := time.Duration(min(max(v.place, 1), maxPlace))
 		earlier(v.at.Add(min(v.poll*place*place, tryEvery)))
 	}
@@ -142,7 +178,7 @@ func (v *view) followRelease(grants bool, trip time.Duration) {
 	if grants && v.booked {
 		after = max(2*trip, minPoll)
 	}
-	if v.notified && v.place <= 1 {
+	if v.notified() && v.place <= 1 {
 		v.askWithin(after)
 	}
 }

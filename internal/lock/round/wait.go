@@ -21,7 +21,8 @@ const peerFactor = 2
 const nearby = 5 * time.Millisecond
 
 // distantNodes returns the nodes whose latest answers have taken much longer than the decision of r, provided that the other nodes
-// are a quorum. While a client waited for them, it would miss its notifications, and the lock would lie idle.
+// are a quorum. While a client waited for them, it would miss its notifications, and the lock would lie idle. Only
+// [Round.WaitForDistant] waits for them, because a notification ends that wait.
 //
 // Two kinds of clients must find their late keys soon. A client that polls asks so often that it would always have such a key, and
 // the entries of waiting readers would overlap for ever.
@@ -44,8 +45,8 @@ func (r *Round) WaitForRemaining(ctx context.Context, t *Tally, until time.Time)
 	r.collect(ctx, t, until, nil)
 }
 
-// WaitForDistant is like WaitForRemaining, but includes the distant nodes, and so does the cleanup after it. A signal from
-// notified ends the wait.
+// WaitForDistant is like WaitForRemaining, but includes the distant nodes. A signal from notified ends the wait. It clears
+// t.distant, so a later cleanup with t waits for those nodes too.
 func (r *Round) WaitForDistant(ctx context.Context, t *Tally, until time.Time, notified <-chan struct{}) {
 	t.distant = 0
 	r.collect(ctx, t, until, notified)
