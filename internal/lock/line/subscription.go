@@ -25,9 +25,9 @@ type subscriber struct {
 // A rest is the state that a subscription passes to its successor if it ends before the idle timeout. A rest contains no
 // timer or channel, because the successor might run in another bubble of package synctest.
 type rest struct {
-	since time.Time // when the last goroutine stopped waiting
-	inbox string    // a request to leave a wait queue might still need this name
-	backoff
+	since   time.Time // when the last goroutine stopped waiting
+	inbox   string    // a request to leave a wait queue might still need this name
+	backoff backoff
 }
 
 // A backoff spaces the attempts to subscribe.
@@ -42,8 +42,8 @@ type backoff struct {
 // has to wait. It ends when the last goroutine has stopped waiting, or when all its Lockers are closed. If the driver
 // allows it, a subscription stays open for ten seconds after the last wait, but not after its connection has broken.
 type subscription struct {
-	*subscriber // its mu guards the fields below
-	node.Inbox
+	client *subscriber // its mu guards the fields below
+	inbox  node.Inbox
 
 	waiters   map[string]recipient // by the value of their claims
 	lockers   int                  // how many Lockers have used the subscription, and are not closed
@@ -98,7 +98,7 @@ func (c *subscriber) inbox() string {
 	if c.current == nil {
 		return c.recent().inbox
 	}
-	return c.current.Name
+	return c.current.inbox.Name
 }
 
 // refused reports whether the node has refused the client's latest subscription, and the next attempt is not due yet.
@@ -124,17 +124,17 @@ func (c *subscriber) recent() rest {
 // caller holds mu.
 func (c *subscriber) subscribe(ctx context.Context, l pool.Listener, inbox string) {
 	previous := c.recent()
-	s := &subscription{subscriber: c, waiters: make(map[string]recipient), backoff: previous.backoff, done: make(chan struct{})}
-	s.Name = cmp.Or(previous.inbox, inbox)
+	s := &subscription{client: c, waiters: make(map[string]recipient), backoff: previous.backoff, done: make(chan struct{})}
+	s.inbox.Name = cmp.Or(previous.inbox, inbox)
 	ctx, s.stop = context.WithCancel(keepopen.With(pool.WithoutTestMessage(context.WithoutCancel(ctx)), s.keepOpen))
 	c.current, c.rest = s, rest{}
-	go s.listen(ctx, l, previous.next)
+	go s.listen(ctx, l, previous.backoff.next)
 }
 
 // keepOpen implements [keepopen.While].
 func (s *subscription) keepOpen(open func() bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.client.mu.Lock()
+	defer s.client.mu.Unlock()
 	s.staysOpen = open
 }
 
@@ -148,8 +148,8 @@ func (s *subscription) add(w notifiable, value string, i int) {
 
 // remove unregisters the waiter with the given value.
 func (s *subscription) remove(value string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.client.mu.Lock()
+	defer s.client.mu.Unlock()
 	delete(s.waiters, value)
 	if len(s.waiters) == 0 {
 		s.idleSince = time.Now()
@@ -159,12 +159,12 @@ func (s *subscription) remove(value string) {
 
 // endIfIdle ends the subscription if no goroutine waits, unless the subscription may stay open. The caller holds mu.
 func (s *subscription) endIfIdle() {
-	if len(s.waiters) > 0 || s.current != s {
+	if len(s.waiters) > 0 || s.client.current != s {
 		return
 	}
 	left := idleTimeout - time.Since(s.idleSince)
 	if s.staysOpen == nil || left <= 0 {
-		s.rest = rest{s.idleSince, s.Name, s.backoff}
+		s.client.rest = rest{s.idleSince, s.inbox.Name, s.backoff}
 		s.end()
 		return
 	}
@@ -176,8 +176,8 @@ func (s *subscription) endIfIdle() {
 
 // checkClient ends an idle subscription if its client is closed, or if the idle timeout has passed.
 func (s *subscription) checkClient() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.client.mu.Lock()
+	defer s.client.mu.Unlock()
 	if len(s.waiters) == 0 && s.staysOpen != nil && !s.staysOpen() {
 		s.staysOpen = nil
 	}
@@ -186,20 +186,20 @@ func (s *subscription) checkClient() {
 
 // leave is called when a Locker is closed. It reports whether the subscription has ended.
 func (s *subscription) leave() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.client.mu.Lock()
+	defer s.client.mu.Unlock()
 	if s.lockers--; s.lockers == 0 {
 		s.end()
 	}
-	return s.current != s
+	return s.client.current != s
 }
 
 // end ends the subscription. The caller holds mu.
 func (s *subscription) end() {
-	if s.current != s {
+	if s.client.current != s {
 		return
 	}
-	s.current = nil
+	s.client.current = nil
 	s.stop()
 	s.setOpen(nil)
 	if s.idleTimer != nil {
@@ -216,11 +216,11 @@ func (s *subscription) listen(ctx context.Context, l pool.Listener, next time.Ti
 		}
 		var up time.Time
 		once, cancel := context.WithCancel(ctx)
-		err := l.Listen(once, s.Name, func() {
+		err := l.Listen(once, s.inbox.Name, func() {
 			up = time.Now()
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			if s.current == s {
+			s.client.mu.Lock()
+			defer s.client.mu.Unlock()
+			if s.client.current == s {
 				s.setOpen(cancel)
 			}
 		}, s.dispatch)
@@ -236,8 +236,8 @@ func (s *subscription) listen(ctx context.Context, l pool.Listener, next time.Ti
 // backOff is called when Listen has failed. It returns the time of the next attempt. The subscription cannot notice a
 // closed client until then, so it does not stay open.
 func (s *subscription) backOff(err error, wasStable bool) time.Time {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.client.mu.Lock()
+	defer s.client.mu.Unlock()
 	delay, longest := s.backoff.delay, maxRetry
 	if delay == 0 || wasStable {
 		delay = minRetry
@@ -258,8 +258,8 @@ func (s *subscription) backOff(err error, wasStable bool) time.Time {
 // lost is called when the connection has ended, or when a server has reported that it has no subscription to the inbox.
 // In the second case, the client now talks to a different server, for example after a failover.
 func (s *subscription) lost() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.client.mu.Lock()
+	defer s.client.mu.Unlock()
 	if s.reconnect != nil {
 		s.reconnect()
 		s.setOpen(nil)
@@ -271,8 +271,8 @@ func (s *subscription) lost() {
 // whether the waiters receive notifications. The caller holds mu.
 func (s *subscription) setOpen(reconnect context.CancelFunc) {
 	s.reconnect = reconnect
-	s.Tested.Store(false)
-	s.Open.Store(reconnect != nil)
+	s.inbox.Tested.Store(false)
+	s.inbox.Open.Store(reconnect != nil)
 	for _, r := range s.waiters {
 		r.waiter.askAgain()
 	}
@@ -282,8 +282,8 @@ func (s *subscription) setOpen(reconnect context.CancelFunc) {
 // waiting, there is nothing to do: it is already sending a request that passes the lock or the offer on to the next
 // client.
 func (s *subscription) dispatch(message string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.client.mu.Lock()
+	defer s.client.mu.Unlock()
 	if r, ok := s.waiters[message]; ok {
 		r.waiter.notify(notice{nodes: r.nodes, permit: lease.NoPermit})
 	} else if offer, ok := pool.ParseOffer(message); ok && s.waiters[offer.Value].waiter != nil {

@@ -63,7 +63,7 @@ func (s *subscriptions) add(ctx context.Context, w notifiable, value string) {
 		if u.joined != u.client.current {
 			u.joined = u.client.current
 			u.joined.lockers++
-			n.Inbox.Store(&u.joined.Inbox)
+			n.Inbox.Store(&u.joined.inbox)
 		}
 		u.joined.add(w, value, i)
 		u.client.mu.Unlock()

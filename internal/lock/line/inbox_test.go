@@ -1,0 +1,21 @@
+package line
+
+import "testing"
+
+// A request answers the notifications before it. If their signal stayed, that request would not wait for a distant node, whose
+// late key the holder needs.
+func TestRequestClearsTheNewsOfItsInbox(t *testing.T) {
+	nodes := testNodes(3)
+	in := inbox{nodes: nodes, subscriptions: &subscriptions{nodes: nodes, closed: true}}
+	in.listen(t.Context(), "value")
+	in.notify(notice{nodes: 1})
+	if got := len(in.news); got != 1 {
+		t.Fatalf("after a notification: got %d signals, want 1", got)
+	}
+	if got := len(in.takeNotices()); got != 1 {
+		t.Errorf("got %d notices, want 1", got)
+	}
+	if got := len(in.news); got != 0 {
+		t.Errorf("before the request: got %d signals, want none", got)
+	}
+}
