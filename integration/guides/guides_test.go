@@ -32,7 +32,7 @@ type guide struct{ path, text string }
 func guides(t *testing.T) []guide {
 	t.Helper()
 	var all []guide
-	for _, pattern := range []string{"../../*.md", "../../docs/*.md", "../../docs/*/*.md"} {
+	for _, pattern := range []string{"../../*.md", "../../docs/*.md", "../../docs/*/*.md", "../../integration/lab/*.md"} {
 		paths, err := filepath.Glob(pattern)
 		if err != nil {
 			t.Fatal(err)

@@ -1,4 +1,4 @@
-// Package stack makes short-lived goroutines cheaper. docs/design.md says how much it saves.
+// Package stack makes short-lived goroutines cheaper. integration/lab/mechanisms.md says how much it saves.
 package stack
 
 // size is enough for the runtime to choose a stack of 8 kB.
