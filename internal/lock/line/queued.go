@@ -203,7 +203,7 @@ func (q *queued) observe(ctx context.Context, entry lease.Entry) {
 	q.lease.WaitForRest(ctx, o, q.inbox.news) // the nodes that have not answered yet may have granted the lock
 	q.inbox.checkSubscriptions(&o.Tally)
 
-	q.view.update(&o.Tally, q.nodes.Rule, q.sign(entry), asked, time.Now())
+	q.view.update(&o.Tally, q.nodes.Rule, q.cue(entry), asked, time.Now())
 	if q.view.booked {
 		q.inbox.dropInvitations(q.lease.Booking())
 	}
@@ -216,8 +216,8 @@ func (q *queued) observe(ctx context.Context, entry lease.Entry) {
 	}
 }
 
-// sign returns how the client learns that the lock is free, after a request with the given entry.
-func (q *queued) sign(entry lease.Entry) sign {
+// cue returns how the client learns that the lock is free, after a request with the given entry.
+func (q *queued) cue(entry lease.Entry) cue {
 	switch {
 	case !q.last.Taken():
 		return bySchedule

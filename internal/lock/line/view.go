@@ -44,11 +44,11 @@ const (
 	expiryEach = 50 * time.Millisecond
 )
 
-// A sign tells how a waiting client learns that the lock is free.
-type sign int
+// A cue tells how a waiting client learns that the lock is free.
+type cue int
 
 const (
-	bySchedule        sign = iota // no holder of the plain lock is known, or the client is not notified of permits
+	bySchedule        cue = iota // no holder of the plain lock is known, or the client is not notified of permits
 	byPolls                       // another client holds the plain lock, and no quorum notifies this client
 	byPollsAndNotices             // a quorum would notify the client, but the lock is released silently: see silentTTL
 	byNotices                     // a quorum notifies the client, and the client relies on that
@@ -59,7 +59,7 @@ type view struct {
 	asked  time.Time     // when the request was sent
 	at     time.Time     // when the nodes answered; zero before the first request
 	place  int           // the client's best place in any queue, from 1; pool.Joined if unknown; 0 without queues
-	learns sign          // how the client learns that the lock is free
+	learns cue          // how the client learns that the lock is free
 	booked bool          // the only node has stored the client's booking
 	free   time.Time     // when the keys on a quorum of the nodes are due to expire; zero if unknown
 	soon   time.Time     // when to ask again because the lock may be free; zero if another client holds it
@@ -78,7 +78,7 @@ func (v *view) forget() { *v = view{} }
 
 // update replaces the view by the answers t for a plain lock. The request was sent at the time asked, and the last answer
 // has arrived now.
-func (v *view) update(t *round.Tally, rule quorum.Rule, learns sign, asked, now time.Time) {
+func (v *view) update(t *round.Tally, rule quorum.Rule, learns cue, asked, now time.Time) {
 	*v = view{asked: asked, at: now, learns: learns, booked: t.Answers[0].Booked}
 	var gone quorum.Set
 	type end struct {
@@ -125,7 +125,7 @@ func quorumNotifies(t *round.Tally, nodes *round.Nodes) bool {
 
 // addWindow adds the answers for some permits of a lock, which have arrived now. The time free is when the first of
 // those permits expires, or zero.
-func (v *view) addWindow(now time.Time, place int, learns sign, free time.Time) {
+func (v *view) addWindow(now time.Time, place int, learns cue, free time.Time) {
 	v.at = now
 	v.place = place
 	v.learns = learns

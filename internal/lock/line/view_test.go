@@ -34,7 +34,7 @@ func TestNextRequest(t *testing.T) {
 	for _, test := range []struct {
 		rule         string
 		place        int
-		learns       sign
+		learns       cue
 		customDelays bool
 		free, soon   time.Duration // after the latest answers, or never
 		poll         time.Duration
@@ -85,7 +85,7 @@ func TestTryWithoutRequest(t *testing.T) {
 	for _, test := range []struct {
 		rule         string
 		place        int
-		learns       sign
+		learns       cue
 		customDelays bool
 		want         bool
 	}{
