@@ -50,6 +50,28 @@ func TestPathOfALockInDesign(t *testing.T) {
 	}
 }
 
+// The design tells when a waiter asks again, for each way in which that waiter can learn that the lock is free.
+func TestCuesOfAWaiterInDesign(t *testing.T) {
+	source, err := fs.ReadFile(repository, "internal/lock/line/view.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	declared := firstGroups(`(?m)^\t(by[A-Z]\w+) `, string(source))
+	listed := firstGroups("(?m)^\\| `(by\\w+)` ", designSection(t, "One contended Lock"))
+	if len(declared) == 0 || !slices.Equal(listed, declared) {
+		t.Errorf("the design lists the cues %q, want %q", listed, declared)
+	}
+}
+
+// firstGroups returns the first group of each match of the pattern in text, in sorted order.
+func firstGroups(pattern, text string) (groups []string) {
+	for _, found := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+		groups = append(groups, found[1])
+	}
+	slices.Sort(groups)
+	return groups
+}
+
 // mainFileOf returns the file that a reader of the package in dir opens first.
 func mainFileOf(dir string) string {
 	if dir == "." {
