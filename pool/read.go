@@ -81,13 +81,14 @@ func entryOf(name string, fields []any) (Entry, bool) {
 	if len(fields) != 3 {
 		return Entry{}, false
 	}
-	value, readers, ok1 := holdersOf(fields[0])
-	ttl, ok2 := fields[1].(int64)
-	waiting, ok3 := fields[2].(int64)
+	r := tuple{elements: fields}
+	value, readers, ok := holdersOf(fields[0])
+	ttl := r.number(1)
+	waiting := r.number(2)
 	if ttl == 0 { // the key is about to expire; a TTL of 0 would mean unknown
 		ttl = 1
 	}
-	return Entry{Name: name, Held: true, Value: value, TTL: ttlOf(ttl), Waiting: int(waiting), Readers: NewReaderIDs(readers)}, ok1 && ok2 && ok3
+	return Entry{Name: name, Held: true, Value: value, TTL: ttlOf(ttl), Waiting: int(waiting), Readers: NewReaderIDs(readers)}, ok && !r.mistyped
 }
 
 // malformed returns the error for an unexpected reply. It does not quote the reply, which might contain a lock's value.
