@@ -1,7 +1,6 @@
 package redlatch
 
 import (
-	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -226,80 +225,6 @@ func (m *Mutex) stopWorkAndRelease(ctx context.Context, l *acquisition, ending l
 	defer waitForCleanupIfEnded(ctx)
 	failure := m.locker.line.ReleaseAndWakeNext(ctx, &m.engine, l.HeldLock, ending)
 	return m.errorOf(failure)
-}
-
-// admit returns an error if a call with the given context must not try to acquire the lock.
-func (m *Mutex) admit(ctx context.Context) error {
-	switch err := m.ready(ctx); {
-	case err != nil:
-		return err
-	case m.locker.isClosed():
-		return m.failed(ErrClosed)
-	}
-	return m.checkNesting(ctx)
-}
-
-// ready returns an error if the configuration is invalid or ctx has ended. The settings are checked on every call,
-// because an Option can be applied to a Mutex after NewMutex has returned.
-func (m *Mutex) ready(ctx context.Context) error {
-	if err := m.problem(); err != nil {
-		return m.failed(err)
-	}
-	if ctx.Err() != nil {
-		return m.failed(lease.Ended(ctx)...)
-	}
-	return nil
-}
-
-// releasable returns an error if l cannot be released. It does not check settings that a release does not need, such as
-// the expiry, because some programs use a Mutex only to release a lock.
-func (m *Mutex) releasable(l *acquisition) error {
-	if l != nil {
-		return m.unusable()
-	}
-	if err := m.problem(); err != nil {
-		return err
-	}
-	return ErrNotHeld
-}
-
-// problem returns an error if the configuration is invalid.
-func (m *Mutex) problem() error {
-	if err := m.unusable(); err != nil {
-		return err
-	}
-	if err := m.check(); err != nil {
-		return err
-	}
-	if m.startDelay != 0 {
-		return m.checkStartDelay()
-	}
-	return nil
-}
-
-// unusable returns an error if a configuration problem, such as a nil pool, affects every method of m. It does not
-// check the settings that only some methods need.
-func (m *Mutex) unusable() error {
-	switch {
-	case m.err != nil:
-		return m.err
-	case m.locker.err != nil:
-		return m.locker.err
-	case m.terms.ForeignProblem() != nil:
-		return badConfig("%v", m.terms.ForeignProblem())
-	case !m.terms.AllowsReservedNames() && pool.IsHelperKey(m.engine.Key):
-		return badConfig("this name is reserved for a helper key of another lock: use another name")
-	case m.terms.Fenced && !pool.CanFence(m.engine.Key):
-		return badConfig("WithFence does not support this name: it is empty, or has a closing brace but no hash tag such as {user}")
-	}
-	var ofPermits, ofReaders error
-	if m.terms.Permits != 1 {
-		ofPermits = m.checkPermits()
-	}
-	if m.terms.Shared {
-		ofReaders = m.checkShared()
-	}
-	return cmp.Or(ofPermits, ofReaders)
 }
 
 // begin returns the context for a call of the API. The argument may be nil. The caller must call End before it returns.
