@@ -120,7 +120,7 @@ func (g *group) acquire(ctx context.Context) error {
 	first := g.mutexes[0]
 	start, end := first.clock(), time.Now().Add(first.maxWait)
 	for _, m := range g.mutexes {
-		if err := m.admit(ctx); err != nil {
+		if err := m.checkAcquire(ctx); err != nil {
 			return m.reportFailure(ctx, start, false, err)
 		}
 	}
@@ -195,7 +195,7 @@ func (g *group) tryOne(ctx context.Context, i int, mayWait bool) error {
 		return nil
 	}
 	start := m.clock()
-	if err := m.admit(ctx); err != nil {
+	if err := m.checkAcquire(ctx); err != nil {
 		return err
 	}
 	l, err := m.accept(m.locker.line.Try(ctx, &m.engine, !mayWait))

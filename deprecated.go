@@ -56,7 +56,7 @@ func (m *Mutex) Valid() (bool, error) { return m.ValidContext(context.Background
 // Deprecated: Use [Mutex.Until], or [Mutex.Extend] to ask the servers.
 func (m *Mutex) ValidContext(ctx context.Context) (bool, error) {
 	ctx = orBackground(ctx)
-	err := m.ready(ctx)
+	err := m.checkConfigAndContext(ctx)
 	if err == nil {
 		err = m.valid(ctx)
 	}

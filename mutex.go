@@ -127,7 +127,7 @@ func (m *Mutex) TryLock(ctx context.Context) error {
 
 // trackCall runs Lock or TryLock as a call that Close waits for, and that stops reading ctx when it returns.
 func (m *Mutex) trackCall(ctx context.Context, tries int) error {
-	m.locker.background.Begin() // before admit checks whether the Locker is closed
+	m.locker.background.Begin() // before checkAcquire tests whether the Locker is closed
 	defer m.locker.background.End()
 	call := m.locker.begin(ctx)
 	defer call.End()
@@ -146,7 +146,7 @@ func (m *Mutex) trackCall(ctx context.Context, tries int) error {
 func (m *Mutex) acquireAndReport(ctx context.Context, budget line.Budget) (*acquisition, error) {
 	start := m.clock()
 	if !budget.Resumes() { // otherwise the call was admitted earlier, and must name the silent nodes if ctx has ended
-		if err := m.admit(ctx); err != nil {
+		if err := m.checkAcquire(ctx); err != nil {
 			return nil, m.reportAcquire(ctx, start, nil, false, err)
 		}
 	}
@@ -204,7 +204,7 @@ func (m *Mutex) releaseAndReport(ctx context.Context, l *acquisition, ending lea
 
 // stopWorkAndRelease stops the work under the lock l, and then releases or retains the lock.
 func (m *Mutex) stopWorkAndRelease(ctx context.Context, l *acquisition, ending lease.Ending) error {
-	if err := m.releasable(l); err != nil {
+	if err := m.checkRelease(l); err != nil {
 		return m.failed(err)
 	}
 	wasLive := ctx.Err() == nil

@@ -8,9 +8,13 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// admit returns an error if a call with the given context must not try to acquire the lock.
-func (m *Mutex) admit(ctx context.Context) error {
-	switch err := m.ready(ctx); {
+// This file decides whether a call may proceed. Each of these checks includes the next one: checkAcquire,
+// checkConfigAndContext, checkConfig, checkCommonConfig. The first two return the finished error of a call. The others,
+// and checkRelease, return only the reason for such an error.
+
+// checkAcquire returns an error if a call with the given context must not try to acquire the lock.
+func (m *Mutex) checkAcquire(ctx context.Context) error {
+	switch err := m.checkConfigAndContext(ctx); {
 	case err != nil:
 		return err
 	case m.locker.isClosed():
@@ -19,10 +23,10 @@ func (m *Mutex) admit(ctx context.Context) error {
 	return m.checkNesting(ctx)
 }
 
-// ready returns an error if the configuration is invalid or ctx has ended. The settings are checked on every call,
-// because an Option can be applied to a Mutex after NewMutex has returned.
-func (m *Mutex) ready(ctx context.Context) error {
-	if err := m.problem(); err != nil {
+// checkConfigAndContext returns an error if the configuration is invalid or ctx has ended. The settings are checked on
+// every call, because an Option can be applied to a Mutex after NewMutex has returned.
+func (m *Mutex) checkConfigAndContext(ctx context.Context) error {
+	if err := m.checkConfig(); err != nil {
 		return m.failed(err)
 	}
 	if ctx.Err() != nil {
@@ -31,21 +35,21 @@ func (m *Mutex) ready(ctx context.Context) error {
 	return nil
 }
 
-// releasable returns an error if l cannot be released. It does not check settings that a release does not need, such as
-// the expiry, because some programs use a Mutex only to release a lock.
-func (m *Mutex) releasable(l *acquisition) error {
+// checkRelease returns an error if l cannot be released. It does not check settings that a release does not need, such
+// as the expiry, because some programs use a Mutex only to release a lock.
+func (m *Mutex) checkRelease(l *acquisition) error {
 	if l != nil {
-		return m.unusable()
+		return m.checkCommonConfig()
 	}
-	if err := m.problem(); err != nil {
+	if err := m.checkConfig(); err != nil {
 		return err
 	}
 	return ErrNotHeld
 }
 
-// problem returns an error if the configuration is invalid.
-func (m *Mutex) problem() error {
-	if err := m.unusable(); err != nil {
+// checkConfig returns an error if the configuration is invalid.
+func (m *Mutex) checkConfig() error {
+	if err := m.checkCommonConfig(); err != nil {
 		return err
 	}
 	if err := m.check(); err != nil {
@@ -57,9 +61,9 @@ func (m *Mutex) problem() error {
 	return nil
 }
 
-// unusable returns an error if a configuration problem, such as a nil pool, affects every method of m. It does not
-// check the settings that only some methods need.
-func (m *Mutex) unusable() error {
+// checkCommonConfig returns an error if a configuration problem, such as a nil pool, affects every method of m. It does
+// not check the settings that only some methods need.
+func (m *Mutex) checkCommonConfig() error {
 	switch {
 	case m.err != nil:
 		return m.err
