@@ -1,11 +1,13 @@
 // Package pool defines the interface between a lock and its servers, and implements it for Redis.
 //
-// A [Pool] represents one lock server, called a node. Each request to a node acquires, extends,
-// releases or checks one lock.
+// Most applications need only the type [Pool]. They get one for each server from the NewPool
+// function of a driver, and pass it to redlatch.New. The subpackages goredis, redigo, rueidis and
+// valkeygo are the drivers for common client libraries. To find out why a server has failed, an
+// application can match an error against [ErrNoAnswer], [ErrQuarantined] or [*ServerError].
 //
-// [NewRedis] returns a node for a Redis server. It requires a [Commander], which sends commands to
-// that server. The subpackages goredis, redigo, rueidis and valkeygo are drivers for common client
-// libraries. Each has a NewPool function that turns a client into a node.
+// The other names are for authors of drivers and tools. A Pool represents one lock server, called
+// a node. Each [Request] to a node acquires, extends, releases or checks one lock. [NewRedis]
+// returns a node for a Redis server. It requires a [Commander], which sends commands to that server.
 package pool
 
 import (
