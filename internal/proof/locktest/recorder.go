@@ -69,7 +69,7 @@ func (w *World) WantEvents(r *Recorder, want ...redlatch.Event) {
 		}
 		g, e := got[i], want[i]
 		if !errors.Is(g.Err, e.Err) {
-			w.Errorf("the error of %v is %v, want %v", g.Kind, g.Err, e.Err)
+			w.Errorf("the error of %v is %v (%T), which does not match %v (%T)", g.Kind, g.Err, g.Err, e.Err, e.Err)
 		}
 		g.Err, e.Err, e.Name = nil, nil, Name
 		e.Configuration = "majority(" + "#0,#1,#2,#3,#4"[:3*len(w.Nodes)-1] + ")"
@@ -82,7 +82,4 @@ func (w *World) WantEvents(r *Recorder, want ...redlatch.Event) {
 }
 
 // Describe returns all fields of e as text.
-func Describe(e redlatch.Event) string {
-	return fmt.Sprintf("%v by %s hold %d until %v took %v waited %v held %v delay %v fence %d node %d error %v",
-		e.Kind, e.Configuration, e.HoldID, e.Until, e.Took, e.Waited, e.Held, e.Delay, e.Fence, e.Node, e.Err)
-}
+func Describe(e redlatch.Event) string { return fmt.Sprintf("%+v", e) }
