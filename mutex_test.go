@@ -77,7 +77,7 @@ func TestTryLockTaken(t *testing.T) {
 		first := w.Lock()
 		synctest.Wait()
 		for i := range w.Nodes {
-			w.Sent(i)
+			w.TakeSent(i)
 		}
 		second := w.NewMutex()
 		err := second.TryLock(w.Context())
@@ -90,7 +90,7 @@ func TestTryLockTaken(t *testing.T) {
 			w.Error("a failed TryLock has set the value or Until")
 		}
 		for i := range w.Nodes { // a node that has refused the lock needs no release
-			if got := w.Sent(i); !slices.Equal(got, []pool.Op{pool.Acquire}) {
+			if got := w.TakeSent(i); !slices.Equal(got, []pool.Op{pool.Acquire}) {
 				w.Errorf("node %d received %v, want one acquire", i, got)
 			}
 		}
@@ -133,7 +133,7 @@ func TestUnlockWithoutLock(t *testing.T) {
 		w.WantErr(m.Extend(w.Context()), redlatch.ErrNotHeld)
 		w.WantErr(locktest.Valid(m), redlatch.ErrNotHeld)
 		for i := range w.Nodes {
-			if got := w.Sent(i); len(got) != 0 {
+			if got := w.TakeSent(i); len(got) != 0 {
 				w.Errorf("node %d received %v, want no request", i, got)
 			}
 		}
@@ -218,7 +218,7 @@ func TestValueGeneratorFails(t *testing.T) {
 		m = w.NewMutex(locktest.WithGenValueFunc(func() (string, error) { return "", nil }))
 		w.WantDuration(0, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrConfig) })
 		for i := range w.Nodes {
-			if got := w.Sent(i); len(got) != 0 {
+			if got := w.TakeSent(i); len(got) != 0 {
 				w.Errorf("node %d received %v, want no request", i, got)
 			}
 		}

@@ -58,7 +58,7 @@ func TestCostOfPermitsDoesNotGrowWithGoroutines(t *testing.T) {
 		cancel()
 		all.Wait()
 		w.Must(l.Close(w.Context()))
-		if turns, requests := int(turns.Load()), len(w.Sent(0)); turns < 60 || requests > 10*turns {
+		if turns, requests := int(turns.Load()), len(w.TakeSent(0)); turns < 60 || requests > 10*turns {
 			w.Errorf("got %d turns for %d requests, want at least 60 turns, and at most 10 requests for each", turns, requests)
 		}
 	})
@@ -91,7 +91,7 @@ func TestGoroutinesWithoutSeatSendAtMostOneRequest(t *testing.T) {
 				}
 				all.Wait()
 				w.Must(l.Close(w.Context()))
-				if got, want := len(w.Sent(0)), map[bool]int{true: calls}[traced]+40; got > want {
+				if got, want := len(w.TakeSent(0)), map[bool]int{true: calls}[traced]+40; got > want {
 					w.Errorf("got %d requests, want at most %d", got, want)
 				}
 			})
@@ -117,9 +117,9 @@ func TestBurstOfTracedCallsFormsOneQueue(t *testing.T) {
 				})
 			}
 			time.Sleep(time.Second)
-			w.Sent(0)
+			w.TakeSent(0)
 			time.Sleep(2 * time.Second)
-			if got := len(w.Sent(0)); got > 20 {
+			if got := len(w.TakeSent(0)); got > 20 {
 				w.Errorf("burst %d: got %d requests in 2 s, want at most 20", burst, got)
 			}
 			cancel()

@@ -25,7 +25,7 @@ func TestLockGivesUp(t *testing.T) {
 			return time.Duration(n) * time.Second
 		}))
 		for i := range w.Nodes {
-			w.Sent(i)
+			w.TakeSent(i)
 		}
 		w.WantDuration(6*time.Second, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrTaken) })
 		if want := []int{1, 2, 3}; !slices.Equal(tries, want) {
@@ -34,7 +34,7 @@ func TestLockGivesUp(t *testing.T) {
 		// In addition to its tries, the client sends acquire requests to join the wait queue. It also sends one
 		// whenever its process has sent nothing for 0.7 s. The release removes the client from the queue.
 		for i := range w.Nodes {
-			got := w.Sent(i)
+			got := w.TakeSent(i)
 			if n := len(got) - 1; n < 4 || n > 4+2+len(w.Nodes)+9 || !slices.Equal(got, append(slices.Repeat([]pool.Op{pool.Acquire}, n), pool.Release)) {
 				w.Errorf("node %d received %v, want several acquires and one release", i, got)
 			}
@@ -54,7 +54,7 @@ func TestDefaultDelays(t *testing.T) {
 		}
 		// The client waits for a notification, so it asks only four times a second. These requests are needed because
 		// the holder may not use wait queues.
-		if got := len(w.Sent(0)); got < 32/2 || got > 32 {
+		if got := len(w.TakeSent(0)); got < 32/2 || got > 32 {
 			w.Errorf("got %d requests in %v, want 16 to 32", got, time.Since(start))
 		}
 	})

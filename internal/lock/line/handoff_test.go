@@ -191,7 +191,7 @@ func TestHandoffAmongPollersLeavesTheLockFreeForAMoment(t *testing.T) {
 		holder := w.Lock()
 		next := w.StartLock(w.NewMutex(locktest.WithRetryDelay(time.Second))) // a random retry could follow a poll at once
 		time.Sleep(120 * time.Millisecond)
-		for w.Faulty[0].ClearRequests(); len(w.Sent(0)) == 0; { // until just after a poll
+		for w.Faulty[0].ClearRequests(); len(w.TakeSent(0)) == 0; { // until just after a poll
 			time.Sleep(handoffTrip / 2)
 		}
 		time.Sleep(handoffTrip / 2)

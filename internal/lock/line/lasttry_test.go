@@ -12,9 +12,9 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// acquiresOn returns how many acquires the Locker has sent to node i since the previous call.
-func acquiresOn(w *locktest.World, i int) int {
-	return len(slices.DeleteFunc(w.Sent(i), func(op pool.Op) bool { return op != pool.Acquire }))
+// takeAcquires returns how many acquires the Locker has sent to node i since the previous call.
+func takeAcquires(w *locktest.World, i int) int {
+	return len(slices.DeleteFunc(w.TakeSent(i), func(op pool.Op) bool { return op != pool.Acquire }))
 }
 
 // On one node, last tries cannot split a vote, so each goroutine makes its own.
@@ -25,13 +25,13 @@ func TestGoroutinesWithoutASeatShareTheLatestRefusal(t *testing.T) {
 		seated := w.StartLock(w.NewMutex())
 		behind := w.QueueGoroutines(w.Locker, calls, redlatch.WithMaxWait(1100*time.Millisecond))
 		time.Sleep(1050 * time.Millisecond)
-		w.Sent(0)
+		w.TakeSent(0)
 		for _, g := range behind {
 			<-g.Done
 			w.WantErr(g.Err, redlatch.ErrTaken)
 		}
 		want := map[int]int{1: calls, 3: 0}[len(w.Nodes)]
-		if got := acquiresOn(w, 0); got != want {
+		if got := takeAcquires(w, 0); got != want {
 			w.Errorf("got %d last tries, want %d", got, want)
 		}
 		w.Free()
@@ -72,12 +72,12 @@ func TestRequestUnderWayReplacesALastTry(t *testing.T) {
 		for _, faulty := range w.Faulty {
 			faulty.Delay(300*time.Millisecond, 0)
 		}
-		w.Sent(0)
+		w.TakeSent(0)
 		<-behind.Done
 		w.WantErr(behind.Err, redlatch.ErrTaken)
 		<-seated.Done
 		w.Must(seated.Err)
-		if got := acquiresOn(w, 0); got != 1 {
+		if got := takeAcquires(w, 0); got != 1 {
 			w.Errorf("got %d acquires, want only that of the seated goroutine", got)
 		}
 	})
@@ -157,7 +157,7 @@ func TestLastTryIsRepeatedOnlyBriefly(t *testing.T) {
 		w.Take(0)
 		w.Faulty[1].Delay(0, time.Millisecond)
 		w.WantErr(w.NewMutex(redlatch.WithMaxWait(time.Microsecond)).Lock(w.Context()), redlatch.ErrTaken)
-		if got := acquiresOn(w, 0); got != 5 {
+		if got := takeAcquires(w, 0); got != 5 {
 			w.Errorf("got %d acquires, want the first try, the last one, and three repetitions", got)
 		}
 	})

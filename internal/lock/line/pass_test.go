@@ -250,7 +250,7 @@ func TestRepeatedUnlockOfAPermitLeavesOnePendingRelease(t *testing.T) {
 		w.Faulty[0].Refuse(nil)
 		w.Faulty[0].ClearRequests()
 		time.Sleep(3 * time.Second)
-		if sent := w.Sent(0); len(sent) != 1 {
+		if sent := w.TakeSent(0); len(sent) != 1 {
 			w.Errorf("got the requests %v, want one release", sent)
 		}
 		wantNoPermits(w)

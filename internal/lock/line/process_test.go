@@ -32,7 +32,7 @@ func TestGoroutinesAcquireInOrder(t *testing.T) {
 			holder := first
 			for len(all) > 0 {
 				for i := range w.Nodes {
-					w.Sent(i)
+					w.TakeSent(i)
 				}
 				w.Must(holder.Unlock(w.Context()))
 				w.WantHolder(all, 0)
@@ -40,7 +40,7 @@ func TestGoroutinesAcquireInOrder(t *testing.T) {
 				time.Sleep(20 * time.Millisecond) // until the next client is in the wait queues
 				sum := 0
 				for i := range w.Nodes {
-					sum += len(w.Sent(i))
+					sum += len(w.TakeSent(i))
 				}
 				most = max(most, sum)
 			}
@@ -322,7 +322,7 @@ func TestContendedLockIsQueuedForAtOnce(t *testing.T) {
 		want("again", false)
 		held := w.Lock(locktest.NoTimers...)
 		synctest.Wait()
-		w.Sent(0)
+		w.TakeSent(0)
 		local := w.QueueGoroutines(w.Locker, 3, locktest.NoTimers...)
 		time.Sleep(time.Second)
 		w.Must(held.Unlock(w.Context()))

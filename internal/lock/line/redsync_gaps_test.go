@@ -292,7 +292,7 @@ func TestPollsKeepTheUsersDelays(t *testing.T) {
 			time.Sleep(time.Second)
 			m := w.NewMutex(sharing, locktest.WithTries(tries), locktest.WithRetryDelay(delay))
 			w.WantDuration((tries-1)*delay, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrTaken) })
-			if got, most := len(w.Sent(0)), tries+2; got > most { // one request joins the queue, and one leaves it
+			if got, most := len(w.TakeSent(0)), tries+2; got > most { // one request joins the queue, and one leaves it
 				w.Errorf("%v: got %d requests, want at most %d", reason, got, most)
 			}
 		})

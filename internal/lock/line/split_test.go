@@ -162,7 +162,7 @@ func TestVotesAreReleasedWithoutAQuorum(t *testing.T) {
 		w.Faulty[2].Refuse(locktest.ErrDown)
 		g := w.StartLock(w.NewMutex(locktest.WithRetryDelay(100 * time.Millisecond)))
 		time.Sleep(950 * time.Millisecond)
-		if sent := len(w.Sent(0)); sent > 30 {
+		if sent := len(w.TakeSent(0)); sent > 30 {
 			w.Errorf("the client sent %d requests in a second, want at most 30", sent)
 		}
 		w.WantNoKeys()
@@ -206,11 +206,11 @@ func TestLeadingClientReleasesItsVotesInTheEnd(t *testing.T) {
 			w.Nodes[i+1].Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: value, Expiry: time.Hour})
 			w.Faulty[i+1].Delay(0, time.Millisecond) // so that the free node answers first
 		}
-		w.Sent(0)
+		w.TakeSent(0)
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		w.WantErr(w.NewMutex(locktest.NoTimers...).Lock(ctx), redlatch.ErrTaken)
-		if got := slices.Index(w.Sent(0), pool.Release); got != 9 {
+		if got := slices.Index(w.TakeSent(0), pool.Release); got != 9 {
 			w.Errorf("the client has released its vote after %d requests, want 9", got)
 		}
 	})
@@ -234,9 +234,9 @@ func TestLateVoteIsReleased(t *testing.T) {
 				return fmt.Sprint("value ", values), nil
 			})))
 			time.Sleep(time.Second) // Lock does not wait for the late answer to its first request
-			w.Sent(0)
+			w.TakeSent(0)
 			time.Sleep(2 * time.Second)
-			sent := w.Sent(0)
+			sent := w.TakeSent(0)
 			if n := len(slices.DeleteFunc(slices.Clone(sent), func(op pool.Op) bool { return op != pool.Release })); n < 3 {
 				w.Errorf("%v: the client has released its vote %d times in 2 s, want at least 3", test.delay, n)
 			}

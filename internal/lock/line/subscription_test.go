@@ -87,8 +87,8 @@ func (l *listener) want(t *testing.T, now, begun int) {
 	}
 }
 
-// sent returns the requests since the last call.
-func (l *listener) sent() []pool.Request {
+// takeSent returns the requests since the last call.
+func (l *listener) takeSent() []pool.Request {
 	synctest.Wait()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -239,14 +239,14 @@ func TestLostSubscriptionCountsAtOnce(t *testing.T) {
 		w.Take(0)
 		g := w.StartLock(w.NewMutex())
 		time.Sleep(time.Second)
-		l.sent()
+		l.takeSent()
 		l.mu.Lock()
 		l.Node = after
 		l.mu.Unlock()
 		for _, want := range [][]bool{{true, false}, {false, true}} { // before and after the end of the old subscription
 			time.Sleep(time.Second)
 			var listens []bool
-			for _, req := range l.sent() {
+			for _, req := range l.takeSent() {
 				listens = append(listens, req.Listens)
 			}
 			if listens = slices.Compact(listens); !slices.Equal(listens, want) {
@@ -308,15 +308,15 @@ func TestSlowSubscriptionDoesNotAffectTheNext(t *testing.T) {
 		time.Sleep(10*time.Second + time.Millisecond)
 		m := w.NewMutex(locktest.WithRetryDelay(300 * time.Millisecond))
 		g = w.StartLock(m)
-		for _, req := range l.sent() {
+		for _, req := range l.takeSent() {
 			if req.Listens {
 				w.Errorf("the subscription has not begun, but a request has Listens: %+v", req)
 			}
 		}
 		time.Sleep(2 * time.Second)
-		l.sent()
+		l.takeSent()
 		time.Sleep(time.Second)
-		sent := l.sent()
+		sent := l.takeSent()
 		if len(sent) > 4 || len(sent) < 3 {
 			w.Errorf("the client asked %d times in a second, want 3 or 4", len(sent))
 		}
@@ -346,7 +346,7 @@ func TestBrokenSubscriptionIsRenewed(t *testing.T) {
 		wantAsked := func(listens bool) {
 			t.Helper()
 			names := make(map[string]bool)
-			for _, req := range l.sent() {
+			for _, req := range l.takeSent() {
 				if req.Listens == listens {
 					names[req.Name] = true
 				}
@@ -355,7 +355,7 @@ func TestBrokenSubscriptionIsRenewed(t *testing.T) {
 				t.Errorf("%d clients have asked the node, want %d", len(names), len(all))
 			}
 		}
-		l.sent()
+		l.takeSent()
 		l.endAll(errors.New("broken"))
 		time.Sleep(10 * time.Millisecond)
 		l.want(t, 0, 1)
@@ -383,7 +383,7 @@ func TestBrokenSubscriptionIsRenewed(t *testing.T) {
 		time.Sleep(59 * time.Second)
 		l.want(t, 0, before+1) // one try, after 50 ms, because the last subscription had worked
 		l.endAll(nil)
-		l.sent()
+		l.takeSent()
 		before = begun()
 		time.Sleep(time.Minute)
 		l.want(t, 1, before+1)

@@ -127,7 +127,7 @@ func TestEachSubscriptionIsTestedOnce(t *testing.T) {
 		for range 2 {
 			time.Sleep(2 * time.Second)
 			tests := 0
-			for _, req := range clients[0].sent() {
+			for _, req := range clients[0].takeSent() {
 				if req.TestInbox {
 					tests++
 				}

@@ -96,7 +96,7 @@ func TestTryOfALockThatIsHeld(t *testing.T) {
 			w.Errorf("the owner is %+v, want %s", node, owner)
 		}
 		for i := range w.Nodes {
-			if got := w.Sent(i); !slices.Equal(got, []pool.Op{pool.Acquire}) {
+			if got := w.TakeSent(i); !slices.Equal(got, []pool.Op{pool.Acquire}) {
 				w.Errorf("node %d received %v, want one acquire", i, got)
 			}
 		}
@@ -111,7 +111,7 @@ func TestTryWithoutAQuorum(t *testing.T) {
 		}
 		w.WantErr(w.NewMutex().TryLock(w.Context()), redlatch.ErrNoQuorum, locktest.ErrDown)
 		for i := range w.Nodes {
-			if got := w.Sent(i); len(got) > 2 || slices.Index(got[1:], pool.Acquire) >= 0 {
+			if got := w.TakeSent(i); len(got) > 2 || slices.Index(got[1:], pool.Acquire) >= 0 {
 				w.Errorf("node %d received %v, want one acquire", i, got)
 			}
 		}
@@ -141,7 +141,7 @@ func TestTryGivesUpAfterSplitVotes(t *testing.T) {
 		if most := (9 + 8 + 36) * 100 * time.Millisecond; g.Took > most {
 			w.Errorf("TryLock took %v, want at most %v", g.Took, most)
 		}
-		if got := len(w.Sent(0)); got != 9 {
+		if got := len(w.TakeSent(0)); got != 9 {
 			w.Errorf("the client asked %d times, want 9", got)
 		}
 	})
@@ -159,7 +159,7 @@ func TestContextEndsAfterASplitVote(t *testing.T) {
 		})
 		w.WantErr(g.Err, context.Canceled, redlatch.ErrTaken)
 		time.Sleep(time.Minute)
-		if got := w.Sent(0); !slices.Equal(got, []pool.Op{pool.Acquire}) {
+		if got := w.TakeSent(0); !slices.Equal(got, []pool.Op{pool.Acquire}) {
 			w.Errorf("node 0 received %v, want one acquire", got)
 		}
 	})
@@ -185,7 +185,7 @@ func TestCloseAfterASplitVote(t *testing.T) {
 			}
 			w.WantErr(g.Err, redlatch.ErrClosed, redlatch.ErrTaken)
 			time.Sleep(time.Minute)
-			if got := w.Sent(0); !slices.Equal(got, test.want) {
+			if got := w.TakeSent(0); !slices.Equal(got, test.want) {
 				w.Errorf("node 0 received %v, want %v", got, test.want)
 			}
 		})

@@ -44,9 +44,9 @@ func sleep(d time.Duration) func(context.Context) error {
 	}
 }
 
-// changes returns the operations that node 0 has received, without the probes.
-func changes(w *locktest.World) []pool.Op {
-	return slices.DeleteFunc(w.Sent(0), func(op pool.Op) bool { return op == pool.Check })
+// takeChanges returns the operations that node 0 has received since the previous call, without the probes.
+func takeChanges(w *locktest.World) []pool.Op {
+	return slices.DeleteFunc(w.TakeSent(0), func(op pool.Op) bool { return op == pool.Check })
 }
 
 func TestCallsOutlastAStall(t *testing.T) {
@@ -62,7 +62,7 @@ func TestCallsOutlastAStall(t *testing.T) {
 				}
 			}
 			w.WantNoKeys()
-			if got, want := changes(w), []pool.Op{pool.Acquire, pool.Extend, pool.Release}; !slices.Equal(got, want) {
+			if got, want := takeChanges(w), []pool.Op{pool.Acquire, pool.Extend, pool.Release}; !slices.Equal(got, want) {
 				w.Errorf("the node received %v, want %v", got, want)
 			}
 		})
@@ -151,7 +151,7 @@ func TestRenewalsOverlapOnOneNode(t *testing.T) {
 			defer w.Faulty[0].Delay(0, 0)
 			return sleep(10*locktest.Expiry + time.Second)(ctx)
 		}))
-		if got := len(changes(w)) - 2; got != 30 {
+		if got := len(takeChanges(w)) - 2; got != 30 {
 			w.Errorf("the node received %d renewals, want 30", got)
 		}
 	})
@@ -232,7 +232,7 @@ func TestSharedValueIsSentOnce(t *testing.T) {
 		w.Faulty[0].Delay(2*time.Second, 0)
 		time.AfterFunc(1, func() { w.Faulty[0].Delay(0, 0) })
 		w.Must(m.Unlock(w.Context()))
-		if got := changes(w); len(got) != 2 {
+		if got := takeChanges(w); len(got) != 2 {
 			w.Errorf("the node received %v, want one acquire and one release", got)
 		}
 	})
@@ -366,7 +366,7 @@ func TestLateAnswerDoesNotRepeatTheRelease(t *testing.T) {
 		time.AfterFunc(1, func() { w.Faulty[0].Delay(0, 0) })
 		w.Must(w.Lock().Unlock(w.Context()))
 		time.Sleep(time.Minute)
-		if got, want := changes(w), []pool.Op{pool.Acquire, pool.Acquire, pool.Release}; !slices.Equal(got, want) {
+		if got, want := takeChanges(w), []pool.Op{pool.Acquire, pool.Acquire, pool.Release}; !slices.Equal(got, want) {
 			w.Errorf("the node received %v, want %v", got, want)
 		}
 	})
@@ -390,7 +390,7 @@ func TestCallsOnAHungNodeLeaveNothing(t *testing.T) {
 					calls.Wait()
 				}
 			}
-			if got := len(changes(w)); got > atOnce+400 {
+			if got := len(takeChanges(w)); got > atOnce+400 {
 				w.Errorf("the node received %d requests that are no probes, want at most %d", got, atOnce+400)
 			}
 			time.Sleep(time.Second)

@@ -237,7 +237,7 @@ func TestAbandonedTryWithARecurringValueLeavesTheQueue(t *testing.T) {
 		defer cancel()
 		w.WantErr(w.NewMutex(locktest.WithOneValue()).Lock(ctx), context.DeadlineExceeded)
 		time.Sleep(time.Second)
-		if sent := w.Sent(0); slices.Contains(sent, pool.Acquire) {
+		if sent := w.TakeSent(0); slices.Contains(sent, pool.Acquire) {
 			w.Errorf("the node has received %v, want no acquire", sent)
 		}
 	})

@@ -83,11 +83,11 @@ func TestReleasesAreDroppedIfTheNodeDoesNotRecover(t *testing.T) {
 		w.WantErr(w.NewMutex().TryLock(w.Context()), pool.ErrNoAnswer)
 		time.Sleep(time.Minute + locktest.Expiry + time.Second)
 		for i := range w.Nodes {
-			w.Sent(i)
+			w.TakeSent(i)
 		}
 		time.Sleep(time.Minute)
 		for i := range w.Nodes {
-			if got := w.Sent(i); len(got) != 0 {
+			if got := w.TakeSent(i); len(got) != 0 {
 				w.Errorf("node %d still receives %v", i, got)
 			}
 		}
@@ -251,13 +251,13 @@ func TestReleaseIsRetriedUntilTheKeyExpires(t *testing.T) {
 		w.WantErr(m.Unlock(w.Context()), redlatch.ErrNotReleased)
 		time.Sleep(locktest.Expiry + time.Second)
 		for i := range w.Nodes {
-			if got := len(w.Sent(i)); got < 5 || got > 20 {
+			if got := len(w.TakeSent(i)); got < 5 || got > 20 {
 				w.Errorf("node %d received %d requests, want 5 to 20", i, got)
 			}
 		}
 		time.Sleep(time.Minute)
 		for i := range w.Nodes {
-			if got := w.Sent(i); len(got) != 0 {
+			if got := w.TakeSent(i); len(got) != 0 {
 				w.Errorf("node %d still receives %v", i, got)
 			}
 		}

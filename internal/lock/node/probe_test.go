@@ -218,7 +218,7 @@ func TestUncrowdedExtendIsSentOnce(t *testing.T) {
 		w.Must(m.Lock(w.Context()))
 		stall(w, 2*time.Second)
 		w.Must(m.Extend(w.Context()))
-		if got := changes(w); len(got) != 2 {
+		if got := takeChanges(w); len(got) != 2 {
 			w.Errorf("the node received %v, want one acquire and one extension", got)
 		}
 	})
@@ -321,7 +321,7 @@ func TestBusyServerIsProbedOnlyOnce(t *testing.T) {
 			w.Must(m.Extend(w.Context()))
 			time.Sleep(time.Second)
 			w.Must(m.Extend(w.Context()))
-			if sent := w.Sent(0); round > 0 && len(sent) != 2 {
+			if sent := w.TakeSent(0); round > 0 && len(sent) != 2 {
 				w.Errorf("round %d: the node received %v, want two extensions", round, sent)
 			}
 		}

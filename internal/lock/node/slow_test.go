@@ -31,7 +31,7 @@ func TestSlowNodeIsSkipped(t *testing.T) {
 					w.WantGoroutines(before + 24)
 				}
 				acquires := 0
-				for _, op := range w.Sent(2) {
+				for _, op := range w.TakeSent(2) {
 					if op == pool.Acquire {
 						acquires++
 					}
@@ -69,12 +69,12 @@ func TestDistantNodeIsNotSlow(t *testing.T) {
 			w.Must(w.Lock().Unlock(w.Context()))
 			time.Sleep(100 * time.Millisecond)
 		}
-		w.Sent(2)
+		w.TakeSent(2)
 		for i := range 20 {
 			w.Must(w.Locker.NewMutex(string(rune('a' + i))).Lock(w.Context()))
 			time.Sleep(2 * time.Millisecond)
 		}
-		if got := len(w.Sent(2)); got != 20 {
+		if got := len(w.TakeSent(2)); got != 20 {
 			w.Errorf("the node received %d requests, want 20", got)
 		}
 	})
@@ -90,7 +90,7 @@ func TestSlowNodeHasNotFailed(t *testing.T) {
 		for range 100 {
 			w.Must(w.Lock(redlatch.WithHooks(recorder.Hook)).Unlock(w.Context()))
 		}
-		asked := len(w.Sent(2))
+		asked := len(w.TakeSent(2))
 		if asked >= 100 {
 			t.Errorf("the node received %d requests, want fewer than 100", asked)
 		}

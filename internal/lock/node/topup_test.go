@@ -50,10 +50,10 @@ func TestTopUpsSpareADeadNode(t *testing.T) {
 				run(t, 3, func(w *locktest.World) {
 					fail(w.Faulty[2])
 					lockBatch(w, func() *redlatch.Locker { return redlatch.New(w.Pools(0, 1, 2)...) })
-					w.Sent(0)
-					w.Sent(2)
+					w.TakeSent(0)
+					w.TakeSent(2)
 					time.Sleep(20 * time.Second)
-					if healthy, dead := len(w.Sent(0)), len(w.Sent(2)); healthy > 0 || dead > 30 {
+					if healthy, dead := len(w.TakeSent(0)), len(w.TakeSent(2)); healthy > 0 || dead > 30 {
 						w.Errorf("got %d requests to a healthy node and %d to the dead one, want 0 and at most 30", healthy, dead)
 					}
 					w.Faulty[2].Refuse(nil)
@@ -76,14 +76,14 @@ func TestTopUpsSpareAHungNodeThatHasTheKeys(t *testing.T) {
 		for range 5 {
 			lockBatch(w, func() *redlatch.Locker { return w.Locker.With(redlatch.WithPrefix(rand.Text())) })
 		}
-		w.Sent(3)
+		w.TakeSent(3)
 		w.Faulty[3].Hang()
 		w.Faulty[4].Refuse(nil)
 		time.Sleep(2 * time.Second)
 		if got, want := len(w.Nodes[4].Keys()), 5*batchSize; got != want {
 			w.Errorf("got %d keys on the node that has returned, want %d", got, want)
 		}
-		if got, want := len(w.Sent(3)), 2*batchSize; got > want {
+		if got, want := len(w.TakeSent(3)), 2*batchSize; got > want {
 			w.Errorf("got %d requests to the hung node, want at most %d", got, want)
 		}
 		w.Faulty[3].Resume()
@@ -95,9 +95,9 @@ func TestTopUpsEndWithTheClient(t *testing.T) {
 		w.Faulty[2].Refuse(pool.NotSent(pool.ErrClientClosed))
 		lockBatch(w, func() *redlatch.Locker { return w.Locker })
 		time.Sleep(time.Second)
-		w.Sent(2)
+		w.TakeSent(2)
 		time.Sleep(time.Minute)
-		if got := w.Sent(2); got != nil {
+		if got := w.TakeSent(2); got != nil {
 			w.Errorf("got the requests %v, want none", got)
 		}
 	})
@@ -125,10 +125,10 @@ func TestCloseGivesUpTheKeysOfADeadNode(t *testing.T) {
 				fail(w.Faulty[2])
 				lockBatch(w, func() *redlatch.Locker { return w.Locker })
 				time.Sleep(5 * time.Second)
-				w.Sent(2)
+				w.TakeSent(2)
 				w.WantWithin(time.Second, func() { w.Must(w.Locker.Close(w.Context())) })
 				time.Sleep(time.Minute)
-				if got := w.Sent(2); len(got) > 2 {
+				if got := w.TakeSent(2); len(got) > 2 {
 					w.Errorf("got the requests %v, want at most one and a probe", got)
 				}
 			})
@@ -178,10 +178,10 @@ func TestTopUpsLeaveConnectionsOfTheOtherNodes(t *testing.T) {
 			lockBatch(w, func() *redlatch.Locker { return locker })
 			w.Faulty[2].Refuse(nil)
 			w.Faulty[0].Delay(0, 10*time.Millisecond)
-			w.Sent(0)
+			w.TakeSent(0)
 			for range 100 {
 				time.Sleep(10 * time.Millisecond)
-				if got := len(w.Sent(0)); got > want {
+				if got := len(w.TakeSent(0)); got > want {
 					w.Errorf("got %d requests in one round trip, want at most %d", got, want)
 				}
 			}

@@ -72,7 +72,7 @@ func TestUnresponsiveNodeIsProbed(t *testing.T) {
 				w.Faulty[2].Resume()
 				time.Sleep(2 * time.Second)
 				w.WantNoKeys()
-				if got := len(w.Sent(2)); got > 4 {
+				if got := len(w.TakeSent(2)); got > 4 {
 					w.Errorf("the node received %d requests when it recovered, want a probe and the releases of the first lock", got)
 				}
 				m := w.Lock() // the node grants this lock, too
@@ -100,9 +100,9 @@ func TestUnusedNodeIsNotProbed(t *testing.T) {
 		w.Faulty[2].Hang()
 		w.Lock(redlatch.WithExpiry(time.Second))
 		time.Sleep(5 * time.Second)
-		w.Sent(2)
+		w.TakeSent(2)
 		time.Sleep(5 * time.Second)
-		if got := w.Sent(2); len(got) != 0 {
+		if got := w.TakeSent(2); len(got) != 0 {
 			w.Errorf("the node still receives %v, although no call needs it", got)
 		}
 		w.Faulty[2].Resume()
@@ -110,7 +110,7 @@ func TestUnusedNodeIsNotProbed(t *testing.T) {
 		w.Faulty[2].ClearRequests()
 		m := w.Lock()
 		w.WantKeys(m.Value(), m.Value(), m.Value())
-		if got := w.Sent(2); len(got) != 1 || got[0] != pool.Acquire {
+		if got := w.TakeSent(2); len(got) != 1 || got[0] != pool.Acquire {
 			w.Errorf("the node received %v, want one acquire", got)
 		}
 	})

@@ -168,12 +168,12 @@ func TestClockIsFast(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		s := &suspendable{start: time.Now()}
 		w.Must(w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {
-			w.Sent(0)
+			w.TakeSent(0)
 			for range 600 {
 				time.Sleep(100 * time.Millisecond)
 				s.set(100*time.Millisecond - time.Microsecond) // the clock runs nearly twice as fast
 			}
-			if sent := len(w.Sent(0)); sent < 38 {
+			if sent := len(w.TakeSent(0)); sent < 38 {
 				t.Errorf("the lock was renewed %d times, want at least 38", sent)
 			}
 			w.WantHeld(ctx)

@@ -27,7 +27,7 @@ func TestRenewalAtEachThirdOfTheExpiry(t *testing.T) {
 		start := time.Now()
 		w.Must(w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {
 			m := redlatch.FromContext(ctx)
-			w.Sent(0)
+			w.TakeSent(0)
 			for i := range 10 {
 				due := start.Add(time.Duration(i) * (locktest.Expiry / 3))
 				if got := m.Until(); !got.Equal(due.Add(locktest.Validity)) {
@@ -35,11 +35,11 @@ func TestRenewalAtEachThirdOfTheExpiry(t *testing.T) {
 				}
 				next := due.Add(locktest.Expiry / 3)
 				time.Sleep(time.Until(next) - 1)
-				if sent := w.Sent(0); len(sent) != 0 {
+				if sent := w.TakeSent(0); len(sent) != 0 {
 					t.Errorf("the node received %v, want nothing", sent)
 				}
 				time.Sleep(time.Nanosecond)
-				if sent := w.Sent(0); !slices.Equal(sent, []pool.Op{pool.Extend}) {
+				if sent := w.TakeSent(0); !slices.Equal(sent, []pool.Op{pool.Extend}) {
 					t.Errorf("the node received %v, want one extend", sent)
 				}
 				time.Sleep(2 * delay)
@@ -55,9 +55,9 @@ func TestRenewalAtEachThirdOfTheExpiry(t *testing.T) {
 func TestRenewalOfAShortLock(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Must(w.Locker.Do(context.Background(), locktest.Name, func(context.Context) error {
-			w.Sent(0)
+			w.TakeSent(0)
 			time.Sleep(time.Second - 1)
-			if got := len(w.Sent(0)); got != 19 {
+			if got := len(w.TakeSent(0)); got != 19 {
 				t.Errorf("got %d renewals in a second, want one every 50 ms", got)
 			}
 			return nil
@@ -71,12 +71,12 @@ func TestExtendPostponesTheRenewal(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.Must(w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {
 			m := redlatch.FromContext(ctx)
-			w.Sent(0)
+			w.TakeSent(0)
 			for range 100 {
 				time.Sleep(locktest.Expiry/3 - time.Second)
 				w.Must(m.Extend(w.Context()))
 			}
-			if sent := w.Sent(0); len(sent) != 100 {
+			if sent := w.TakeSent(0); len(sent) != 100 {
 				t.Errorf("the node received %d requests, want 100", len(sent))
 			}
 			redlatch.WithExpiry(time.Second)(m)
@@ -115,7 +115,7 @@ func TestRenewalCarriesTheFencingToken(t *testing.T) {
 				w.Error("the lock has no token")
 			}
 			for i := range w.Nodes {
-				w.Sent(i)
+				w.TakeSent(i)
 			}
 			time.Sleep(locktest.Expiry)
 			for i, faulty := range w.Faulty {
@@ -168,9 +168,9 @@ func TestManyLocksRetrySlowly(t *testing.T) {
 		w.Faulty[0].Refuse(locktest.ErrDown)
 		defer w.Faulty[0].Refuse(nil)
 		time.Sleep(expiry/3 + time.Second)
-		w.Sent(0)
+		w.TakeSent(0)
 		time.Sleep(time.Second)
-		if sent := len(w.Sent(0)); sent < locks || sent > 3*locks {
+		if sent := len(w.TakeSent(0)); sent < locks || sent > 3*locks {
 			w.Errorf("got %d retries in a second, want %d to %d", sent, locks, 3*locks)
 		}
 	})
@@ -182,12 +182,12 @@ func TestFailedRenewalIsRetried(t *testing.T) {
 		for range 20 {
 			w.Must(w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {
 				time.Sleep(time.Second)
-				w.Sent(0)
+				w.TakeSent(0)
 				for _, faulty := range w.Faulty {
 					faulty.Refuse(locktest.ErrDown)
 				}
 				time.Sleep(locktest.Validity - time.Second - locktest.NodeTimeout)
-				if sent := len(w.Sent(0)); sent < 10 || sent > 100 {
+				if sent := len(w.TakeSent(0)); sent < 10 || sent > 100 {
 					t.Errorf("the renewal was tried %d times, want 10 to 100", sent)
 				}
 				for _, faulty := range w.Faulty {
@@ -392,7 +392,7 @@ func TestRenewalsOfHundredsOfLocks(t *testing.T) {
 					w.WantGoroutines(before + 4*locks + 5)
 				}
 				time.Sleep(time.Second)
-				if got := len(w.Sent(0)); got != 3*locks {
+				if got := len(w.TakeSent(0)); got != 3*locks {
 					t.Errorf("got %d commands, want %d", got, 3*locks)
 				}
 				w.Faulty[0].Hang()

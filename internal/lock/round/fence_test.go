@@ -195,7 +195,7 @@ func TestExtendCarriesTheFencingToken(t *testing.T) {
 			w.Nodes[1].Clear()
 		}
 		for i := range w.Nodes {
-			w.Sent(i)
+			w.TakeSent(i)
 		}
 		w.Must(m.Extend(w.Context()))
 		synctest.Wait()

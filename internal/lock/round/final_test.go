@@ -24,10 +24,10 @@ func TestConfirmedReleaseIsRepeatedOnlyWithTheGuard(t *testing.T) {
 				time.Sleep(time.Second)
 				w.Must(first.Unlock(w.Context()))
 				<-g.Done
-				w.Sent(0)
+				w.TakeSent(0)
 				w.Must(g.Unlock(w.Context()))
 				time.Sleep(time.Minute)
-				if sent := w.Sent(0); slices.Equal(sent, []pool.Op{pool.Release}) != (guard == 0) {
+				if sent := w.TakeSent(0); slices.Equal(sent, []pool.Op{pool.Release}) != (guard == 0) {
 					w.Errorf("%s driver, guard %v: sent %v", name, guard, sent)
 				}
 			})
@@ -42,10 +42,10 @@ func TestNoReleaseOfAnEarlierTryFollowsTheFinalOne(t *testing.T) {
 		time.Sleep(time.Second)
 		w.Faulty[0].Break(2) // the acquire, and its release
 		m := w.Lock(locktest.WithOneValue(), locktest.WithRetryDelay(20*time.Millisecond))
-		w.Sent(0)
+		w.TakeSent(0)
 		w.Must(m.Unlock(w.Context()))
 		time.Sleep(time.Minute)
-		if got := w.Sent(0); !slices.Equal(got, []pool.Op{pool.Release}) {
+		if got := w.TakeSent(0); !slices.Equal(got, []pool.Op{pool.Release}) {
 			w.Errorf("node 0 received %v, want one release", got)
 		}
 	})

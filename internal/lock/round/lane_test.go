@@ -100,7 +100,7 @@ func TestCommandsToOneNodeWaitForEachOther(t *testing.T) {
 			synctest.Wait()
 			for i, faulty := range w.Faulty {
 				faulty.Delay(0, test.delay)
-				w.Sent(i)
+				w.TakeSent(i)
 			}
 			for range 4 {
 				go locktest.Valid(m)

@@ -46,11 +46,11 @@ func TestSplitVoteDoesNotWaitForAHungMinority(t *testing.T) {
 		for range 2 {
 			w.WantWithin(locktest.NodeTimeout/4, func() { w.WantErr(m.TryLock(w.Context()), redlatch.ErrTaken) })
 		}
-		w.Sent(last)
+		w.TakeSent(last)
 		ctx, cancel := context.WithTimeout(w.Context(), time.Second)
 		defer cancel()
 		w.WantErr(w.NewMutex().Lock(ctx), context.DeadlineExceeded)
-		if got := w.Sent(last); slices.Contains(got, pool.Acquire) {
+		if got := w.TakeSent(last); slices.Contains(got, pool.Acquire) {
 			w.Errorf("the hung node received %v from a call with further tries, want no acquire", got)
 		}
 	})
@@ -81,10 +81,10 @@ func TestTakenLockIsNotRequestedFromAHungNode(t *testing.T) {
 		w.Faulty[2].Hang()
 		w.Lock()
 		time.Sleep(locktest.NodeTimeout + 1)
-		w.Sent(2)
+		w.TakeSent(2)
 		w.Faulty[1].Delay(0, time.Millisecond)
 		w.WantDuration(time.Millisecond, func() { w.WantErr(w.NewMutex().TryLock(w.Context()), redlatch.ErrTaken) })
-		if got := w.Sent(2); slices.Contains(got, pool.Acquire) {
+		if got := w.TakeSent(2); slices.Contains(got, pool.Acquire) {
 			w.Errorf("the hung node received %v, want no acquire", got)
 		}
 	})

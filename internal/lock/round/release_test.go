@@ -68,7 +68,7 @@ func TestNothingSentNothingReleased(t *testing.T) {
 		w.WantErr(w.NewMutex().TryLock(w.Context()), redlatch.ErrNoQuorum)
 		time.Sleep(time.Minute)
 		for i := range w.Nodes {
-			if got := w.Sent(i); len(got) != 1 {
+			if got := w.TakeSent(i); len(got) != 1 {
 				w.Errorf("node %d received %v, want one acquire", i, got)
 			}
 		}

@@ -119,7 +119,7 @@ func TestRefusedRepairIsNotReleased(t *testing.T) {
 		time.Sleep(time.Second)
 		w.Must(m.Unlock(w.Context()))
 		w.WantKeys("", "", "another")
-		if got := w.Sent(2); slices.Contains(got, pool.Release) {
+		if got := w.TakeSent(2); slices.Contains(got, pool.Release) {
 			w.Errorf("node 2 received %v, want no release", got)
 		}
 	})
@@ -148,7 +148,7 @@ func TestUnlockDuringRepair(t *testing.T) {
 		locktest.Run(t, 3, func(w *locktest.World) {
 			w.Faulty[2].Refuse(locktest.ErrDown)
 			m := w.Lock()
-			w.Sent(2) // until the node has refused the acquire
+			w.TakeSent(2) // until the node has refused the acquire
 			w.Faulty[2].Refuse(nil)
 			w.Must(m.Extend(w.Context()))
 			w.Must(m.Unlock(w.Context()))

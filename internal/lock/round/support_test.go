@@ -117,7 +117,7 @@ func TestKeyWithoutVoteIsReleasedOnce(t *testing.T) {
 		w.WantErr(l.NewMutex(locktest.Name, redlatch.WithFence()).TryLock(w.Context()), redlatch.ErrNoQuorum)
 		time.Sleep(5 * time.Second)
 		for i := range w.Nodes {
-			if got := w.Sent(i); len(got) != 2 || got[1] != pool.Release {
+			if got := w.TakeSent(i); len(got) != 2 || got[1] != pool.Release {
 				w.Errorf("node %d received %v, want an acquire and a release", i, got)
 			}
 		}

@@ -147,7 +147,7 @@ func TestJointOfOneNode(t *testing.T) {
 		w.Must(m.Lock(w.Context()))
 		w.Must(m.Unlock(w.Context()))
 		time.Sleep(time.Second)
-		if got := len(w.Sent(0)); got != 2 {
+		if got := len(w.TakeSent(0)); got != 2 {
 			w.Errorf("got %d commands, want 2", got)
 		}
 	})

@@ -29,7 +29,7 @@ func stallAll(w *locktest.World, d time.Duration) {
 // wantOneRelease checks that the first node has received exactly one release.
 func wantOneRelease(w *locktest.World) {
 	w.Helper()
-	releases := slices.DeleteFunc(w.Sent(0), func(op pool.Op) bool { return op != pool.Release })
+	releases := slices.DeleteFunc(w.TakeSent(0), func(op pool.Op) bool { return op != pool.Release })
 	if len(releases) != 1 {
 		w.Errorf("got %d releases, want 1", len(releases))
 	}

@@ -49,7 +49,7 @@ func TestInvalidCounterTTL(t *testing.T) {
 		for _, d := range []time.Duration{-time.Hour, 60, time.Minute - 1, 24*time.Hour + 1, math.MaxInt64} {
 			w.WantErr(w.NewMutex(redlatch.WithFence(), redlatch.WithCounterTTL(d)).Lock(w.Context()), redlatch.ErrConfig)
 		}
-		if sent := w.Sent(0); len(sent) > 0 {
+		if sent := w.TakeSent(0); len(sent) > 0 {
 			w.Errorf("got the requests %v, want none", sent)
 		}
 	})

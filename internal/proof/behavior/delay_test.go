@@ -329,7 +329,7 @@ func TestStartDelayThatCannotWork(t *testing.T) {
 		}
 		w.WantErr(w.NewMutex(delayed).Lock(w.Context()), redlatch.ErrConfig)
 		w.WantErr(w.NewMutex(delayed).TryLock(w.Context()), redlatch.ErrConfig)
-		if sent := w.Sent(0); len(sent) != 0 {
+		if sent := w.TakeSent(0); len(sent) != 0 {
 			w.Errorf("got the requests %v, want none", sent)
 		}
 	})

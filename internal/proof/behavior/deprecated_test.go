@@ -279,7 +279,7 @@ func TestDeprecatedOptionsAreValidated(t *testing.T) {
 			m := w.Locker.With(c.invalid).NewMutex(locktest.Name, redlatch.WithValue("old"))
 			wantDeprecated(w, m.LockContext(w.Context()), redlatch.ErrFailed, redlatch.ErrConfig)
 			wantDeprecated(w, errorOf(w, m.ValidContext), redlatch.ErrConfig)
-			if sent := w.Sent(0); len(sent) != 0 {
+			if sent := w.TakeSent(0); len(sent) != 0 {
 				w.Errorf("sent %v, want nothing", sent)
 			}
 			c.valid.Apply(m)

@@ -247,7 +247,7 @@ func TestDoMaxHold(t *testing.T) {
 func TestUnlockInDo(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, of := range []error{nil, errFunction} {
-			w.Sent(0)
+			w.TakeSent(0)
 			err := w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {
 				synctest.Wait()
 				stop := context.AfterFunc(ctx, func() {
@@ -268,7 +268,7 @@ func TestUnlockInDo(t *testing.T) {
 			if err != of {
 				t.Errorf("got %v, want %v", err, of)
 			}
-			if sent := w.Sent(0); len(sent) != 2 || sent[1] != pool.Release {
+			if sent := w.TakeSent(0); len(sent) != 2 || sent[1] != pool.Release {
 				t.Errorf("the node received %v, want an acquire and a release", sent)
 			}
 			w.WantNoKeys()
@@ -446,7 +446,7 @@ func TestDoWithinDo(t *testing.T) {
 		nothing := func(context.Context) error { return nil }
 		w.Must(w.Locker.Do(w.Context(), locktest.Name, func(ctx context.Context) error {
 			synctest.Wait()
-			w.Sent(0)
+			w.TakeSent(0)
 			limit := redlatch.WithMaxWait(time.Second) // ends the test even if the inner call waits for the outer call
 			another := redlatch.New(w.Pools(w.All()...)...)
 			for _, l := range []*redlatch.Locker{w.Locker.With(limit), w.Locker.With(redlatch.WithNoWait()), another.With(limit)} {
@@ -456,7 +456,7 @@ func TestDoWithinDo(t *testing.T) {
 				_, err := l.Hold(context.WithoutCancel(ctx), locktest.Name)
 				w.WantErr(err, redlatch.ErrConfig)
 			}
-			if sent := w.Sent(0); len(sent) != 0 {
+			if sent := w.TakeSent(0); len(sent) != 0 {
 				w.Errorf("the node received %v, want no request", sent)
 			}
 			w.Must(w.Locker.Do(ctx, "another", func(ctx context.Context) error {
@@ -474,7 +474,7 @@ func TestNilFunction(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		w.WantErr(w.Locker.Do(w.Context(), locktest.Name, nil), redlatch.ErrConfig)
 		w.WantErr(w.Locker.Lead(w.Context(), locktest.Name, nil), redlatch.ErrConfig)
-		if sent := w.Sent(0); len(sent) != 0 {
+		if sent := w.TakeSent(0); len(sent) != 0 {
 			w.Errorf("the node received %v, want no request", sent)
 		}
 	})

@@ -253,9 +253,9 @@ func TestIdleWaitersForPermitsCostOneProcess(t *testing.T) {
 			w.StartLockContext(context.WithValue(w.Context(), span{}, i), traced.NewMutex(locktest.Name, redlatch.WithPermits(3), redlatch.WithMaxWait(time.Minute)))
 		}
 		time.Sleep(time.Second)
-		w.Sent(0)
+		w.TakeSent(0)
 		time.Sleep(10 * time.Second)
-		if sent := len(w.Sent(0)); sent != 40 {
+		if sent := len(w.TakeSent(0)); sent != 40 {
 			w.Errorf("got %d requests in 10 s, want 40", sent)
 		}
 		time.Sleep(time.Minute)
@@ -418,7 +418,7 @@ func TestInvalidCallsSendNothing(t *testing.T) {
 				w.Errorf("%s: got %v, want ErrConfig", name, err)
 			}
 		}
-		if sent := w.Sent(0); len(sent) > 0 {
+		if sent := w.TakeSent(0); len(sent) > 0 {
 			w.Errorf("got the requests %v, want none", sent)
 		}
 		w.Must(w.Locker.Do(ctx, "a", nothing, redlatch.WithPermits(1024)))
@@ -474,9 +474,9 @@ func TestOffersOfAMinorityCauseFewTries(t *testing.T) {
 			time.Sleep(10 * time.Millisecond)
 		}
 		time.Sleep(5 * time.Second)
-		w.Sent(1)
+		w.TakeSent(1)
 		time.Sleep(10 * time.Second)
-		if sent := len(w.Sent(1)); sent > 300 {
+		if sent := len(w.TakeSent(1)); sent > 300 {
 			w.Errorf("got %d requests in 10 s, want at most 300", sent)
 		}
 		time.Sleep(time.Minute)

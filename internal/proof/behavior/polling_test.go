@@ -241,7 +241,7 @@ func TestPollingRejectsWhatCannotWork(t *testing.T) {
 				if err := locker.Do(w.Context(), locktest.Name, work); !strings.Contains(fmt.Sprint(err), test.want) {
 					w.Errorf("got %q, want %q", err, test.want)
 				}
-				if sent := w.Sent(0); len(sent) != 0 {
+				if sent := w.TakeSent(0); len(sent) != 0 {
 					w.Errorf("the calls have sent %v, want nothing", sent)
 				}
 			})

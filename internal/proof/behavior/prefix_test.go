@@ -46,7 +46,7 @@ func TestPrefixIsPartOfTheCheckedName(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.WantErr(w.NewMutex(redlatch.WithPrefix("{redlatch}:")).TryLock(w.Context()), redlatch.ErrConfig)
 		w.WantErr(w.NewMutex(redlatch.WithPrefix("}"), redlatch.WithFence()).TryLock(w.Context()), redlatch.ErrConfig)
-		if sent := w.Sent(0); len(sent) > 0 {
+		if sent := w.TakeSent(0); len(sent) > 0 {
 			w.Errorf("got the requests %v, want none", sent)
 		}
 		for want, names := range map[string][]string{"a}*": nil, "a}job": {"job"}} {

@@ -79,7 +79,7 @@ func TestReadersExcludeOnlyWriters(t *testing.T) {
 func TestFreeReadTakesTwoRequests(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		w.Must(w.Locker.Do(w.Context(), locktest.Name, func(context.Context) error { synctest.Wait(); return nil }, redlatch.WithShared()))
-		if got := w.Sent(0); len(got) != 2 {
+		if got := w.TakeSent(0); len(got) != 2 {
 			w.Errorf("got the requests %v, want an acquire and a release", got)
 		}
 	})
@@ -205,7 +205,7 @@ func TestInvalidReadersSendNothing(t *testing.T) {
 				w.Errorf("got %q, want the name of the option", err)
 			}
 		}
-		if got := w.Sent(0); len(got) > 0 {
+		if got := w.TakeSent(0); len(got) > 0 {
 			w.Errorf("got the requests %v, want none", got)
 		}
 	})

@@ -165,8 +165,9 @@ func (w *World) LoseData(nodes []*memory.Node) {
 	}
 }
 
-// Sent returns the operations that the Locker has sent to node i since Sent was last called for that node.
-func (w *World) Sent(i int) []pool.Op {
+// TakeSent returns the operations that the Locker has sent to node i, and clears the requests that w.Faulty[i] has
+// recorded. The next call thus returns only later operations.
+func (w *World) TakeSent(i int) []pool.Op {
 	synctest.Wait()
 	var ops []pool.Op
 	for _, req := range w.Faulty[i].Requests() {
