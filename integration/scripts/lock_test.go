@@ -170,14 +170,14 @@ func TestCommands(t *testing.T) {
 		wants := func(want string, req pool.Request) {
 			t.Helper()
 			w.node.Ask(context.Background(), req)
-			if got := strings.Join(w.Commands(), " "); got != want {
+			if got := strings.Join(w.TakeCommands(), " "); got != want {
 				t.Errorf("%v by %q: the server runs %s, want %s", req.Op, req.Value, got, want)
 			}
 		}
 		for _, s := range pool.Scripts() {
 			w.node.Commander().Do(context.Background(), 0, "SCRIPT", "LOAD", s.Text)
 		}
-		w.Commands()
+		w.TakeCommands()
 		w.listen("in")
 		wants("SET", request(pool.Acquire, "a"))
 		wants("EVALSHA GET PEXPIRE", request(pool.Extend, "a"))
@@ -191,13 +191,13 @@ func TestCommands(t *testing.T) {
 
 		w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "a"))
 		w.join(waits("polls", ""), waits("listens", "in"))
-		w.Commands()
+		w.TakeCommands()
 		wants("EVALSHA GET PTTL PEXPIRE SET ZRANGE ZRANGE PUBLISH", retains("a", time.Second))
 		w.FlushAll()
 
 		w.node.Ask(context.Background(), guarded("c"))
 		time.Sleep(5 * time.Second)
-		w.Commands()
+		w.TakeCommands()
 		wants("EVALSHA INFO INFO GET TIME GET SET", guarded("c"))
 	})
 }

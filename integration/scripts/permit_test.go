@@ -337,9 +337,9 @@ func TestWorkForPermitsDoesNotGrowWithTheQueue(t *testing.T) {
 					w.listen("in")
 					w.occupy(0)
 					fill(w, n)
-					w.Commands()
+					w.TakeCommands()
 					w.wantsPlace(seeks("last", "", k), 0, offerOf(1, "last"))
-					count = len(w.Commands())
+					count = len(w.TakeCommands())
 				})
 				return count
 			}

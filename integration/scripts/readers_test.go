@@ -151,7 +151,7 @@ func TestWorkOfAReaderDoesNotGrowWithPollingReaders(t *testing.T) {
 			w.ZAdd(queueKey, bubbleStart-1, fmt.Sprint(" ", i, pool.ReaderSuffix))
 		}
 		w.wantsState(pool.Yes, asReader(pool.Acquire, "new"))
-		if got := len(w.Commands()); got > 50 {
+		if got := len(w.TakeCommands()); got > 50 {
 			w.Errorf("the script has run %d commands, want at most 50", got)
 		}
 	})

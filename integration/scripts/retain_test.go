@@ -135,9 +135,9 @@ func TestRetainWithoutTheQueue(t *testing.T) {
 
 		w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "holder"))
 		w.join(waits("a", "in"))
-		w.Commands()
+		w.TakeCommands()
 		w.wantsReply("1", "retain", 1, "k", "holder", "kept", 1000, "in")
-		if got := w.Commands(); len(got) != 4 {
+		if got := w.TakeCommands(); len(got) != 4 {
 			t.Errorf("with one key, the server runs %q, want EVAL GET PEXPIRE SET", got)
 		}
 		in.wants()

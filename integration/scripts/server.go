@@ -71,9 +71,9 @@ func (s *Server) Deny(commands ...string) {
 	}
 }
 
-// Commands returns the names of all commands that the server has received since the last call of Commands. The result
+// TakeCommands returns the names of all commands that the server has received since the last call, and forgets them. The result
 // includes commands that scripts have run.
-func (s *Server) Commands() []string {
+func (s *Server) TakeCommands() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	commands := s.commands
