@@ -231,8 +231,9 @@ func TestHangUpEndsCaller(t *testing.T) {
 func TestKeysAfterChecks(t *testing.T) {
 	for name, test := range map[string]struct{ script, keys, want string }{
 		"Ctrl-C ends a step below timeout, but not the cleanup": {
+			// A step in the background ignores SIGINT. The timeout of the GNU coreutils undoes that, but that of uutils does not.
 			script: `trap 'timeout 600 sleep 0.5; echo cleaned $? >>log; wait; exit 3' INT
-				timeout 600 sh -c 'trap "exit" INT; sh ready; sleep 10; echo unreached >>log' & wait`,
+				(trap - INT; exec timeout 600 sh -c 'trap "exit" INT; sh ready; sleep 10; echo unreached >>log') & wait`,
 			keys: ctrlC,
 			want: "cleaned 0\n",
 		},
