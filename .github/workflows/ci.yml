@@ -23,6 +23,7 @@ jobs:
         with:
           go-version: stable
           cache-dependency-path: "**/go.sum"
+      - run: sudo apt-get update
       - run: sudo apt-get install -y --no-install-recommends lua5.4 prometheus
       - run: make test
       - run: make sim
