@@ -23,5 +23,10 @@
 // they are always skipped. With -short, most tests run on one server version only, and tests that need many containers
 // run in part or not at all. With -oldest-and-newest, the tests run in full, but only on these two server versions.
 //
+// Docker Desktop and rootless Docker offer only the published ports of containers. Tests of Redis Cluster and Sentinel,
+// and a few others, also need the IP addresses of containers or the host network. Package servers probes each of the two
+// when a test first needs it, and skips the test if the probe finds no route. Each package then names the skipped tests.
+// If REDLATCH_DOCKER is "require", or CI is set, the package fails.
+//
 // The log of the client libraries is printed only if a test fails, or with -v.
 package integration

@@ -296,6 +296,13 @@ func runScript(t *testing.T, g *servers.Group, script string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	var sentinel, cluster string
+	if strings.HasSuffix(script, "access.txtar") {
+		cluster = g.Cluster(t, 1)[0].Addr()
+		// Other tests must not use these servers, because the Sentinel continues to watch them.
+		spare := g.Spare(t, 2)
+		sentinel = g.Sentinel(t, spare[0], spare[1])
+	}
 	nodes := g.Nodes(t, 3)
 	serverNamed := func(ts *testscript.TestScript, name string) *servers.Server {
 		if i := strings.Index("ABC", name); i >= 0 && len(name) == 1 {
@@ -316,16 +323,8 @@ func runScript(t *testing.T, g *servers.Group, script string) {
 			}
 			env.Setenv("ALL", strings.Join(all, ","))
 			env.Setenv("REDLATCH_REDIS", all[0])
-			if strings.HasSuffix(script, "access.txtar") {
-				// Other tests must not use these servers, because the Sentinel continues to watch them.
-				spare := g.Spare(t, 2)
-				sentinel, err := spare[0].Sentinel(spare[1])
-				if err != nil {
-					return err
-				}
-				env.Setenv("SENTINEL", sentinel)
-				env.Setenv("CLUSTER", g.Cluster(t, 1)[0].Addr())
-			}
+			env.Setenv("SENTINEL", sentinel)
+			env.Setenv("CLUSTER", cluster)
 			return nil
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){

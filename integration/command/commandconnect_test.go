@@ -60,10 +60,7 @@ func (s tlsSite) start(name string, settings servers.Local) *servers.Server {
 	earlier, _ := os.ReadFile(s.trusted) // the file is missing at first
 	s.must(os.WriteFile(s.trusted, slices.Concat(earlier, public), 0o600))
 	settings.TLS = slices.Concat(public, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}))
-	server, err := suite.Engine.StartLocalWith(suite.OldestAndNewest[1], settings)
-	s.must(err)
-	s.Cleanup(func() { server.Remove() })
-	return server
+	return suite.Engine.Lease(s, suite.OldestAndNewest[1]).Local(s, settings)
 }
 
 // want runs each subcommand with the given servers. If cause is empty, they must succeed. Otherwise, they must fail and

@@ -91,9 +91,7 @@ func TestProbeFailsWhileTheServerLoads(t *testing.T) {
 	suite.NeedServers(t)
 	suite.SkipWithoutImage(t, suite.OldestAndNewest[1])
 	const slowLoading = "enable-debug-command yes\nrdbcompression no\nkey-load-delay 100000\nloading-process-events-interval-bytes 1024\n"
-	server, err := suite.Engine.StartLocalWith(suite.OldestAndNewest[1], servers.Local{Config: slowLoading})
-	suite.Must(t, err)
-	defer server.Remove()
+	server := suite.Engine.Lease(t, suite.OldestAndNewest[1]).Local(t, servers.Local{Config: slowLoading})
 	_, port, _ := strings.Cut(server.Addr(), ":")
 	command := manifest[appsv1.StatefulSet](t, "servers.yaml", "StatefulSet").Spec.Template.Spec.Containers[0].ReadinessProbe.Exec.Command
 	run := func(args string) (string, int) {

@@ -72,7 +72,11 @@ func run(m *testing.M) (err error) {
 	}
 	m.Run()
 	_, _, err = engine.Close()
-	return errors.Join(err, stop())
+	missed := engine.LeftOut()
+	if missed != nil && os.Getenv("REDLATCH_DOCKER") != "require" {
+		missed = leaveOut("the comparisons on a Redis Cluster", missed)
+	}
+	return errors.Join(err, stop(), missed)
 }
 
 // leaveOut prints that checks were left out. In CI, it returns an error instead.

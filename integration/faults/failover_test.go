@@ -102,8 +102,7 @@ func TestFailoverBySentinel(t *testing.T) {
 	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Spare(t, 2)
 		suite.Must(t, s[1].Follow(s[0]))
-		address, err := s[1].Sentinel(s[0])
-		suite.Must(t, err)
+		address := g.Sentinel(t, s[1], s[0])
 		sentinel := goredis9.NewSentinelClient(&goredis9.Options{Addr: address})
 		app.CloseAfter(t, sentinel)
 		client := goredis9.NewFailoverClient(&goredis9.FailoverOptions{SentinelAddrs: []string{address}, MasterName: "mymaster"})

@@ -28,6 +28,8 @@ func TestManyCallsOnAHungServer(t *testing.T) {
 		callers = 200
 		patient = 20 // these callers wait until redlatch gives up, and the other callers have a short context
 	)
+	suite.NeedServers(t)
+	suite.Engine.Lease(t, suite.OldestAndNewest[1]).NeedContainerIPs(t)
 	libraries := suite.UnlessShort(app.SubscribingDrivers, "redigo", "go-redis 9")
 	suite.OnNodesSequentially(t, []int{len(libraries)}, func(t *testing.T, nodes []*servers.Server) {
 		var lockers []*redlatch.Locker

@@ -85,17 +85,10 @@ func TestSentinelReplacesAHungMaster(t *testing.T) {
 
 // masterWithSentinel starts a master, its replica, and a Sentinel that knows both.
 func masterWithSentinel(t *testing.T) (master, sentinel *servers.Server) {
-	start := func(settings servers.Local) *servers.Server {
-		s, err := suite.Engine.StartLocalWith(suite.OldestAndNewest[1], settings)
-		if s != nil {
-			t.Cleanup(func() { s.Remove() }) // after an error, Engine.Close tries again
-		}
-		suite.Must(t, err)
-		return s
-	}
-	master = start(servers.Local{})
-	suite.Must(t, start(servers.Local{}).Follow(master))
-	sentinel = start(servers.Local{Monitor: master})
+	g := suite.Engine.Lease(t, suite.OldestAndNewest[1])
+	master = g.Local(t, servers.Local{})
+	suite.Must(t, g.Local(t, servers.Local{}).Follow(master))
+	sentinel = g.Local(t, servers.Local{Monitor: master})
 	expect.Eventually(t, "the Sentinel lists the replica", func() bool {
 		replicas, _ := redis.Values(sentinel.Do("SENTINEL", "REPLICAS", "mymaster"))
 		if len(replicas) == 0 {

@@ -29,8 +29,7 @@ func TestDeployments(t *testing.T) {
 	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		s, cluster := g.Spare(t, 2), g.Cluster(t, 2)
 		admin.SetUserInGuide(t, append(cluster, s...)...)
-		sentinel, err := s[1].Sentinel(s[0])
-		suite.Must(t, err)
+		sentinel := g.Sentinel(t, s[1], s[0])
 		wantRow(t, "One server", app.PoolsOfUser(t, []string{s[0].Addr()}, ""))
 		wantRow(t, "Sentinel", app.PoolsOfUser(t, []string{sentinel}, "mymaster"))
 		wantRow(t, "TCP proxy", app.PoolsOfUser(t, []string{pooltest.NewProxy(t, s[0].Addr()).Addr()}, ""))

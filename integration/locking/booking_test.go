@@ -73,8 +73,7 @@ func TestBookingsBehindSentinel(t *testing.T) {
 	suite.OnImages(t, suite.OldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
 		nodes := g.Spare(t, 1)
 		admin.SetUserInGuide(t, nodes...)
-		sentinel, err := nodes[0].Sentinel(nodes[0])
-		suite.Must(t, err)
+		sentinel := g.Sentinel(t, nodes[0], nodes[0])
 		wantGrants(t, route{addrs: []string{sentinel}, master: "mymaster"}, nodes, "")
 	})
 }

@@ -18,12 +18,8 @@ import (
 // After a mistake in the client's options, the error of a lock and the report of Check name that mistake.
 func TestAdviceNamesTheCause(t *testing.T) {
 	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
-		master, err := suite.Engine.StartLocal(g.Image())
-		suite.Must(t, err)
-		t.Cleanup(func() { master.Remove() })
-		sentinel, err := suite.Engine.StartLocalWith(g.Image(), servers.Local{Monitor: master})
-		suite.Must(t, err)
-		t.Cleanup(func() { sentinel.Remove() })
+		master := g.Local(t, servers.Local{})
+		sentinel := g.Local(t, servers.Local{Monitor: master})
 		admin.SetUser(t, master, "noselect", "reset", "on", ">password", "~*", "+@all", "-select")
 
 		at := []string{master.Addr()}

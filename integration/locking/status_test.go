@@ -204,10 +204,7 @@ func TestListOnAClusterWithDeadServers(t *testing.T) {
 	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		var nodes []*servers.Server
 		for range 3 {
-			s, err := suite.Engine.StartLocalWith(g.Image(), servers.Local{Cluster: true})
-			suite.Must(t, err)
-			t.Cleanup(func() { s.Remove() })
-			nodes = append(nodes, s)
+			nodes = append(nodes, g.Local(t, servers.Local{Cluster: true}))
 		}
 		suite.Must(t, servers.FormCluster(nodes[:2], nodes[2]))
 		admin.SetUserInGuide(t, nodes...)

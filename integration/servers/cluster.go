@@ -13,9 +13,10 @@ const slots = 16384
 
 // Cluster starts a Redis Cluster of n servers. The servers are removed when the test ends. The slots are divided
 // equally among the servers, and the first server owns the lowest slots. The cluster redirects clients to the IP
-// addresses of the containers.
+// addresses of the containers, so Cluster skips the test if these addresses cannot be reached.
 func (g *Group) Cluster(t TB, n int) []*Server {
 	t.Helper()
+	g.NeedContainerIPs(t)
 	nodes := g.spare(t, n, append([]string{"--cluster-enabled", "yes"}, noPersistence...))
 	if err := FormCluster(nodes); err != nil {
 		t.Fatal(fmt.Errorf("a Redis Cluster of %s: %w", g.image, err))

@@ -55,9 +55,12 @@ type Engine struct {
 	lifetime time.Duration
 	ports    sync.Map // the ports that have been assigned to servers, each with its marker (see claim)
 
-	mu   sync.Mutex
-	free map[kind][]*Server // the servers that no test uses; guarded by mu
-	used int                // how many containers have been started; guarded by mu
+	containerIPs, hostNetwork route
+
+	mu      sync.Mutex
+	free    map[kind][]*Server // the servers that no test uses; guarded by mu
+	used    int                // how many containers have been started; guarded by mu
+	leftOut []string           // the tests that were skipped because a route is missing; guarded by mu
 }
 
 // Find returns the Docker engine at the address in the environment variable DOCKER_HOST, or at the default address. The

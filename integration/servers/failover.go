@@ -16,9 +16,11 @@ type FailoverCluster struct {
 	bus     bus
 }
 
-// FailoverCluster starts a cluster, and removes its servers when the test ends.
+// FailoverCluster starts a cluster, and removes its servers when the test ends. It skips the test if Docker does not
+// offer the host network.
 func (g *Group) FailoverCluster(t TB) *FailoverCluster {
 	t.Helper()
+	g.needHostNetwork(t)
 	c := new(FailoverCluster)
 	all, errs := make([]*Server, 4), make([]error, 4)
 	var group sync.WaitGroup

@@ -19,6 +19,8 @@ type TB interface {
 	Helper()
 	Cleanup(func())
 	Fatal(args ...any)
+	Skip(args ...any)
+	Name() string
 }
 
 // A Group is a set of servers that run the same Docker image. Each server is started when it is first needed. A Group

@@ -12,9 +12,24 @@ import (
 	dc "github.com/ory/dockertest/v3/docker"
 )
 
+// Local starts a server on the host network, and removes it when the test ends. It skips the test if Docker does not
+// offer the host network.
+func (g *Group) Local(t TB, l Local) *Server {
+	t.Helper()
+	g.needHostNetwork(t)
+	s, err := g.engine.StartLocalWith(g.image, l)
+	if s != nil {
+		t.Cleanup(func() { s.Remove() }) // after an error, Engine.Close tries again
+	}
+	if err != nil {
+		t.Fatal(fmt.Errorf("a server of %s on the host network: %w", g.image, err))
+	}
+	return s
+}
+
 // StartLocal starts a server for benchmarks from the given image, and returns when the server answers. The server uses
-// the host network, so that Docker's proxy adds no delay. This requires a Docker engine that runs directly on this
-// machine, and not in a virtual machine. [Engine.Close] removes the server.
+// the host network, so that Docker's proxy adds no delay. If Docker does not offer that network, StartLocal returns
+// the error of [Engine.CheckHostNetwork]. [Engine.Close] removes the server. Tests use [Group.Local] instead.
 func (e *Engine) StartLocal(image string) (*Server, error) { return e.StartLocalWith(image, Local{}) }
 
 // Local contains the settings of a server on the host network. The settings still apply after a restart.
@@ -32,6 +47,18 @@ const clusterBus = 10000
 
 // StartLocalWith is like [Engine.StartLocal], but starts the server with the given settings.
 func (e *Engine) StartLocalWith(image string, l Local) (*Server, error) {
+	if err := e.CheckHostNetwork(image); err != nil {
+		return nil, err
+	}
+	s, err := e.launchLocal(image, l)
+	if err != nil {
+		return nil, err
+	}
+	return s, s.await()
+}
+
+// launchLocal starts a server on the host network, and does not wait for it.
+func (e *Engine) launchLocal(image string, l Local) (*Server, error) {
 	s := &Server{engine: e, image: image, local: true}
 	var err error
 	if s.port, err = e.reservePort(); err != nil {
@@ -56,10 +83,7 @@ func (e *Engine) StartLocalWith(image string, l Local) (*Server, error) {
 	}
 	s.container, err = e.launch(dc.Config{Image: image, Cmd: []string{"sh", "-c", command, config + l.Config, string(l.TLS)}},
 		dc.HostConfig{NetworkMode: "host"})
-	if err != nil {
-		return nil, err
-	}
-	return s, s.await()
+	return s, err
 }
 
 // reservePort returns a free port that the engine has not returned before. It also reserves the port of the cluster bus,

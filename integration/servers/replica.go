@@ -87,8 +87,19 @@ func (s *Server) Info(section string) (map[string]string, error) {
 }
 
 // Sentinel starts a Redis Sentinel in the container of s, waits until it accepts connections, and returns its address.
-// The Sentinel monitors the given master under the name "mymaster", and runs until the container stops.
-func (s *Server) Sentinel(master *Server) (addr string, err error) {
+// The Sentinel monitors the given master under the name "mymaster", and runs until the container stops. Its address
+// is that of the container, so Sentinel skips the test if that address cannot be reached.
+func (g *Group) Sentinel(t TB, s, master *Server) (addr string) {
+	t.Helper()
+	g.NeedContainerIPs(t)
+	addr, err := s.startSentinel(master)
+	if err != nil {
+		t.Fatal(fmt.Errorf("a Sentinel of %s: %w", g.image, err))
+	}
+	return addr
+}
+
+func (s *Server) startSentinel(master *Server) (addr string, err error) {
 	masterHost, masterPort, err := master.PeerAddr()
 	if err != nil {
 		return "", err
@@ -125,7 +136,8 @@ func (s *Server) ContainerIP() (string, error) {
 	return container.NetworkSettings.Networks[network].IPAddress, nil
 }
 
-// PeerAddr returns the address at which other servers and containers can connect to the server.
+// PeerAddr returns the address at which other servers and containers can connect to the server. A test that
+// connects to this address itself must first call [Group.NeedContainerIPs].
 func (s *Server) PeerAddr() (host, port string, err error) {
 	if s.local {
 		return "127.0.0.1", s.port, nil

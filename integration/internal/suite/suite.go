@@ -79,13 +79,26 @@ func run(m *testing.M) int {
 	printLongTests()
 	used, left, err := Engine.Close()
 	Report("%d containers used, %d not removed", used, left)
-	if err = errors.Join(err, stop()); err != nil {
+	if err = errors.Join(err, stop(), leaveOut(Engine.LeftOut())); err != nil {
 		fmt.Fprintln(os.Stderr, "integration:", err)
 	}
 	if left > 0 || err != nil {
 		return 1
 	}
 	return code
+}
+
+// leaveOut reports the reason why tests were skipped, unless it is nil. If the environment requires all tests, leaveOut
+// returns an error instead. `make test` repeats the reports that contain "Left out:" at its end.
+func leaveOut(reason error) error {
+	if reason == nil {
+		return nil
+	}
+	if os.Getenv("CI") != "" || os.Getenv("REDLATCH_DOCKER") == "require" {
+		return fmt.Errorf("CI or REDLATCH_DOCKER=require is set, but %w", reason)
+	}
+	Report("Left out: %v", reason)
+	return nil
 }
 
 // errSkipRequested is returned by findEngine if the environment turns the containers off, as `make test` does after it

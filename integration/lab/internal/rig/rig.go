@@ -57,8 +57,8 @@ func exitIf(name string, err error) {
 	}
 }
 
-// WithEngine calls measure with a Docker engine that has the given images, and then removes the containers that measure
-// has started. The program must have been started by [Main].
+// WithEngine calls measure with a Docker engine that has the given images and offers the host network. It then removes
+// the containers that measure has started. The program must have been started by [Main].
 func WithEngine(images []string, measure func(*servers.Engine) error) (err error) {
 	engine, err := servers.Find(Lifetime)
 	if err != nil {
@@ -75,5 +75,8 @@ func WithEngine(images []string, measure func(*servers.Engine) error) (err error
 		_, _, closeErr := engine.Close()
 		err = errors.Join(err, closeErr, stopGuard())
 	}()
+	if err := engine.CheckHostNetwork(images[0]); err != nil {
+		return err
+	}
 	return measure(engine)
 }
