@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -63,9 +64,9 @@ type Engine struct {
 	leftOut []string           // the tests that were skipped because a route is missing; guarded by mu
 }
 
-// Find returns the Docker engine at the address in the environment variable DOCKER_HOST, or at the default address. The
-// lifetime says how long other runs of the program must leave this run's containers alone. Find removes containers left
-// by earlier runs if their lifetime is over.
+// Find returns the Docker engine at the address in the environment variable DOCKER_HOST, or else the engine that the
+// docker command uses. The lifetime says how long other runs of the program must leave this run's containers alone.
+// Find removes containers left by earlier runs if their lifetime is over.
 //
 // If there is no engine, the error matches [ErrNoEngine]. If an engine exists but does not work, Find returns a
 // different error. It also returns a different error if the environment contains the address of an engine that does not
@@ -96,7 +97,7 @@ func Find(lifetime time.Duration) (*Engine, error) {
 // connect returns a client of the Docker engine. A request of the client fails if the engine does not begin to answer
 // within the timeout. The timeout of go test is not enough, because it does not apply before and after the tests.
 func connect(timeout time.Duration) (*dockertest.Pool, error) {
-	docker, err := dockertest.NewPool("")
+	docker, err := dockertest.NewPool(contextSocket())
 	if err != nil {
 		return nil, err
 	}
@@ -104,6 +105,19 @@ func connect(timeout time.Duration) (*dockertest.Pool, error) {
 	base.ResponseHeaderTimeout = timeout
 	docker.Client.HTTPClient.Transport = transport{base}
 	return docker, nil
+}
+
+// contextSocket returns the socket of the docker command's current context. Docker Desktop and rootless Docker announce
+// their engines in this way. The result is "" if the environment selects an engine, or the context has no local socket.
+func contextSocket() string {
+	if named() {
+		return ""
+	}
+	out, err := exec.Command("docker", "context", "inspect", "--format", "{{.Endpoints.docker.Host}}").Output()
+	if err != nil || !strings.HasPrefix(string(out), "unix://") {
+		return ""
+	}
+	return strings.TrimSpace(string(out))
 }
 
 // A transport wraps timeout errors with the advice to restart the Docker engine.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,6 +41,28 @@ func TestFindRemovesOnlyExpiredContainers(t *testing.T) {
 	}
 	if !slices.Equal(removed, []string{"expired"}) {
 		t.Errorf("Find removed the containers %q, want only the expired one", removed)
+	}
+}
+
+func TestConnectUsesTheContextOfTheDockerCommand(t *testing.T) {
+	dir := t.TempDir()
+	socket := "unix://" + dir + "/docker.sock"
+	if err := os.WriteFile(dir+"/docker", []byte("#!/bin/sh\necho "+socket+"\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir)
+	t.Setenv("DOCKER_URL", "")
+	t.Setenv("DOCKER_MACHINE_NAME", "")
+	other := "unix://" + dir + "/other.sock"
+	for host, want := range map[string]string{"": socket, other: other} {
+		t.Setenv("DOCKER_HOST", host)
+		docker, err := connect(answerTimeout)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := docker.Client.Endpoint(); got != want {
+			t.Errorf("DOCKER_HOST=%s: got %s, want %s", host, got, want)
+		}
 	}
 }
 
