@@ -41,6 +41,20 @@ var buildCommand = sync.OnceValues(func() (dir string, err error) {
 	return prefix + "/bin", nil
 })
 
+// buildForContainers builds the redlatch command for the system of the Docker engine, and returns the executable's path.
+func buildForContainers(t *testing.T) string {
+	t.Helper()
+	arch, err := suite.Engine.Arch()
+	suite.Must(t, err)
+	program := filepath.Join(t.TempDir(), "redlatch")
+	build := exec.Command("go", "build", "-trimpath", "-o", program, "../../cmd/redlatch")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return program
+}
+
 // All users can run the installed command and read its manual, even if it was installed with a strict umask.
 func TestCommandIsInstalledForAll(t *testing.T) {
 	dir, err := buildCommand()
@@ -77,10 +91,6 @@ func TestCommandIsInstalledForAll(t *testing.T) {
 func TestCommandImage(t *testing.T) {
 	t.Parallel()
 	suite.NeedServers(t)
-	dir, err := buildCommand()
-	if err != nil {
-		t.Fatal(err)
-	}
 	dockerfile, err := os.ReadFile("../../cmd/redlatch/Dockerfile")
 	if err != nil {
 		t.Fatal(err)
@@ -96,8 +106,9 @@ func TestCommandImage(t *testing.T) {
 		}
 		return strings.TrimSpace(string(out))
 	}
-	run("install", "-D", "/dev/null", certificates)
-	run("install", dir+"/redlatch", files)
+	suite.Must(t, os.MkdirAll(filepath.Dir(certificates), 0o755))
+	suite.Must(t, os.WriteFile(certificates, nil, 0o644))
+	run("install", buildForContainers(t), files)
 	if err := os.WriteFile(files+"/Dockerfile", []byte("FROM scratch\n"+strings.ReplaceAll(last, "--from=build ", "")), 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -139,10 +150,7 @@ func TestCommand(t *testing.T) {
 // Processes on two hosts hold the lock in turn. The server runs on a third host.
 func TestCommandOnTwoHosts(t *testing.T) {
 	suite.OnImages(t, suite.OldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
-		dir, err := buildCommand()
-		if err != nil {
-			t.Fatal(err)
-		}
+		program := buildForContainers(t)
 		nodes := g.Nodes(t, 3)
 		host, port, err := nodes[0].PeerAddr()
 		if err != nil {
@@ -156,7 +164,7 @@ func TestCommandOnTwoHosts(t *testing.T) {
 				echo $begin $end ${REDLATCH_VALUE%%%%/*}' || exit
 		done`, turns, host, port)
 		printed := make([]string, 2)
-		admin.All(t, nodes[1:], func(s *servers.Server) error { return s.Install(dir + "/redlatch") })
+		admin.All(t, nodes[1:], func(s *servers.Server) error { return s.Install(program) })
 		admin.All(t, nodes[1:], func(s *servers.Server) error {
 			output, status, err := s.Run(script)
 			if status != 0 {

@@ -9,6 +9,15 @@ import (
 	dc "github.com/ory/dockertest/v3/docker"
 )
 
+// Arch returns the processor architecture of the containers, as a value of GOARCH.
+func (e *Engine) Arch() (string, error) {
+	version, err := e.docker.Client.Version()
+	if err != nil {
+		return "", err
+	}
+	return version.Get("Arch"), nil
+}
+
 // Install copies a program to /bin in the server's container, so that Run can start it there.
 func (s *Server) Install(file string) error {
 	program, err := os.ReadFile(file)
