@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -142,10 +143,19 @@ func TestCommand(t *testing.T) {
 	for i, script := range scripts { // it is enough to run each script on one server version
 		t.Run(strings.TrimSuffix(filepath.Base(script), ".txtar"), func(t *testing.T) {
 			t.Parallel()
+			text, err := os.ReadFile(script)
+			suite.Must(t, err)
+			if runtime.GOOS != "linux" && linuxTools.Match(text) {
+				suite.Report("Left out: %s needs Linux", t.Name())
+				t.SkipNow()
+			}
 			runScript(t, suite.Engine.Lease(t, suite.OldestAndNewest[i%len(suite.OldestAndNewest)]), script)
 		})
 	}
 }
+
+// linuxTools matches the scripts that read /proc, or use timeout or the nanoseconds of date.
+var linuxTools = regexp.MustCompile(`/proc/|exec timeout |%N`)
 
 // Processes on two hosts hold the lock in turn. The server runs on a third host.
 func TestCommandOnTwoHosts(t *testing.T) {
