@@ -30,6 +30,23 @@ jobs:
       - run: make demo ARGS='--for 3s'
       - run: make demo ARGS='--for 5s --nodes 3'
 
+  # The other jobs use the modules of the checkout, so only this job notices that a module needs newer code than its pin.
+  # It leaves out pull requests, because a pin must name a commit of main.
+  install:
+    name: installation as a user
+    if: github.event_name == 'push'
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the pins name earlier commits
+      - uses: actions/setup-go@v5
+        with:
+          go-version: stable
+          cache-dependency-path: "**/go.sum"
+      - run: make install-check
+
   floor:
     name: the oldest Go that go.mod promises
     runs-on: ubuntu-latest
