@@ -264,8 +264,8 @@ func WithValue(value string) Option {
 	}
 }
 
-// check returns an error if a setting is invalid.
-func (s *lockOptions) check() error {
+// checkOptions returns an error if a setting is invalid.
+func (s *lockOptions) checkOptions() error {
 	switch {
 	case s.terms.Expiry < time.Millisecond:
 		return badConfig("the expiry is %v: it must be at least 1ms", s.terms.Expiry)

@@ -52,7 +52,7 @@ func (m *Mutex) checkConfig() error {
 	if err := m.checkCommonConfig(); err != nil {
 		return err
 	}
-	if err := m.check(); err != nil {
+	if err := m.checkOptions(); err != nil {
 		return err
 	}
 	if m.startDelay != 0 {

@@ -1,6 +1,6 @@
 // Package pool defines the interface between a lock and its servers, and implements it for Redis.
 //
-// Most applications need only the type [Pool]. They get one for each server from the NewPool
+// Most applications need only the type [Pool]. They create one for each server with the NewPool
 // function of a driver, and pass it to redlatch.New. The subpackages goredis, redigo, rueidis and
 // valkeygo are the drivers for common client libraries. To find out why a server has failed, an
 // application can match an error against [ErrNoAnswer], [ErrQuarantined] or [*ServerError].

@@ -13,7 +13,7 @@ import (
 // This file contains the requests to the wait queues of permits.
 
 // seemsUncontended looks for the value of the first client in the nodes' queues, which shows whether other goroutines wait for
-// the same lock. It returns true if the queues seem empty, so that an ordinary attempt must find that value.
+// the same lock. It returns true if the queues seem empty. The goroutine then makes an attempt before it enters a queue.
 func (p *permits) seemsUncontended(ctx context.Context) bool {
 	if p.line.contended(p.rules.queueName()) {
 		p.head = p.lock.NewTicket().Head(ctx)

@@ -10,7 +10,7 @@ func TestNextRequestForPermit(t *testing.T) {
 	now := time.Now()
 	long := now.Add(-time.Hour)
 	notified := func(place int, free time.Time) view {
-		return view{at: now, place: place, learns: byNotices, free: free}
+		return view{at: now, place: place, cue: byNotices, free: free}
 	}
 	for _, test := range []struct {
 		rule string

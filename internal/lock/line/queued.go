@@ -40,7 +40,7 @@ type queued struct {
 	membership *membership
 	inbox      *inbox
 
-	lease   *lease.Lease  // the call's lease while it may have keys or entries; nil if the next request needs a new value
+	active  *lease.Lease  // call.lease while it may have keys or entries; nil if the next request needs a new value
 	last    lease.Outcome // the answers to the latest request
 	splits  int           // how often in a row the vote was split
 	yielded time.Time     // when a reader last gave up its rank after a split vote, or the zero time
@@ -74,7 +74,7 @@ func (w *waiter) queueUp(ctx context.Context, first *lease.Outcome) *lease.Failu
 		w.sendReport(ctx)
 	}
 	if !w.tries.isLast() {
-		w.tries.next(false) // the first retry delay includes the time to join the queues
+		w.tries.schedule(false) // the first retry delay includes the time to join the queues
 	}
 	failure := w.run(ctx)
 	w.sendReport(ctx) // in case the call has ended before its next request
@@ -100,8 +100,8 @@ func (q *queued) enter(ctx context.Context, first *lease.Outcome) (done bool, fa
 func (q *queued) adopt(o *lease.Outcome) {
 	q.last = *o
 	q.membership.recordFailure(o.Failure, o)
-	q.lease = q.call.lease
-	q.lease.Reuse()
+	q.active = q.call.lease
+	q.active.Reuse()
 }
 
 // findHolder tries to acquire the lock without joining a queue. If the lock is taken, the value of its holder shows
@@ -148,21 +148,21 @@ func (q *queued) ask(ctx context.Context) *lease.Failure {
 	if !q.view.known() && !q.waitOutGap(ctx) {
 		return q.call.giveUp(ctx, q.membership.lastFailure())
 	}
-	if q.lease == nil {
+	if q.active == nil {
 		if failure := q.call.newLease(); failure != nil {
 			return failure
 		}
-		q.lease = q.call.lease
+		q.active = q.call.lease
 	}
-	q.inbox.listen(ctx, q.lease.Value()) // before the request, so that no notification is missed
+	q.inbox.listen(ctx, q.active.Value()) // before the request, so that no notification is missed
 	entry := q.entry()
 	notices := q.inbox.takeNotices()
 	q.membership.recordRequest()
 	q.last = q.acceptOrJoin(ctx, notices, entry)
-	q.membership.recordAnswers(&q.last.Tally, q.lease.Value())
+	q.membership.recordAnswers(&q.last.Tally, q.active.Value())
 	q.call.record(&q.last)
 	if q.last.Won {
-		q.redsync.recordRelease(q.view, notices, &q.last.Tally, q.lease.Value())
+		q.redsync.recordRelease(q.view, notices, &q.last.Tally, q.active.Value())
 	} else {
 		q.observe(ctx, entry)
 	}
@@ -171,10 +171,10 @@ func (q *queued) ask(ctx context.Context) *lease.Failure {
 
 // acceptOrJoin accepts a grant among the notices, or else asks all nodes.
 func (q *queued) acceptOrJoin(ctx context.Context, notices []notice, entry lease.Entry) lease.Outcome {
-	if slices.ContainsFunc(notices, func(n notice) bool { return q.lease.IsGrant(n.booking) }) {
-		return q.lease.Accept(ctx)
+	if slices.ContainsFunc(notices, func(n notice) bool { return q.active.IsGrant(n.booking) }) {
+		return q.active.Accept(ctx)
 	}
-	return q.lease.Join(ctx, q.call.timed(lease.Try{Decides: q.tries.isLast()}), entry)
+	return q.active.Join(ctx, q.call.timed(lease.Try{Decides: q.tries.isLast()}), entry)
 }
 
 // entry returns what the next request tells the wait queues about the client.
@@ -200,18 +200,18 @@ func (q *queued) observe(ctx context.Context, entry lease.Entry) {
 	o := &q.last
 	asked := time.Now().Add(-o.Elapsed)
 	q.redsync.recordPoller(&o.Tally)
-	q.lease.WaitForRest(ctx, o, q.inbox.news) // the nodes that have not answered yet may have granted the lock
+	q.active.WaitForRest(ctx, o, q.inbox.news) // the nodes that have not answered yet may have granted the lock
 	q.inbox.checkSubscriptions(&o.Tally)
 
 	q.view.update(&o.Tally, q.nodes.Rule, q.cue(entry), asked, time.Now())
 	if q.view.booked {
-		q.inbox.dropInvitations(q.lease.Booking())
+		q.inbox.dropInvitations(q.active.Booking())
 	}
 	if holder := holderOf(&o.Tally); holder != q.holder || q.holderSince.IsZero() {
 		q.holder = holder
 		q.holderSince = q.view.at
 	}
-	if q.view.listens() || !q.redsync.keepsDelays() { // a call that listens polls only after silent releases
+	if q.view.hears() || !q.redsync.keepsDelays() { // a call that listens polls only after silent releases
 		q.view.pollEvery(q.pollDelay(q.view.at))
 	}
 }
@@ -219,7 +219,7 @@ func (q *queued) observe(ctx context.Context, entry lease.Entry) {
 // cue returns how the client learns that the lock is free, after a request with the given entry.
 func (q *queued) cue(entry lease.Entry) cue {
 	switch {
-	case !q.last.Taken():
+	case !q.last.Taken(): // no quorum can notify either, because only a node with another client's key has an entry
 		return bySchedule
 	case !entry.Listens, !quorumNotifies(&q.last.Tally, q.nodes):
 		return byPolls
@@ -282,14 +282,14 @@ func (q *queued) leave(ctx context.Context) { q.release(ctx, true) }
 // release deletes any keys that the current attempt has set, and leaves the wait queues of the nodes. If handOver is
 // true, the nodes hand the lock to the next client.
 func (q *queued) release(ctx context.Context, handOver bool) {
-	if used := q.lease; used != nil {
+	if used := q.active; used != nil {
 		q.endAttempt()
 		used.Leave(ctx, &q.last, handOver)
 	}
 }
 
-// endAttempt stops the notifications for the current attempt, and clears q.lease.
+// endAttempt stops the notifications for the current attempt, and clears q.active.
 func (q *queued) endAttempt() {
 	q.inbox.stopListening()
-	q.lease = nil
+	q.active = nil
 }

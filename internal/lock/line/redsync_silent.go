@@ -36,7 +36,7 @@ func (c compat) recordRelease(before *view, notices []notice, t *round.Tally, va
 	switch {
 	case foundReservation(t, value):
 		c.line.observations().amend(c.rules.Name, func(o *observation) { o.suspect = period{} })
-	case !c.rules.YieldsToPollers, !before.listens():
+	case !c.rules.YieldsToPollers, !before.hears():
 	case len(notices) > 0: // on a slow server, the reservation can expire before the request arrives
 	case c.expectsHandoff(before, time.Now()):
 		c.line.observations().record(c.rules.Name, (*observation).countSilentRelease)

@@ -25,11 +25,11 @@ const maxDoublings = 8
 // resolve is called after a failed attempt to acquire the lock. It decides whether the client keeps or releases the
 // keys that the attempt has set, and whether the client soon asks the nodes again. If possible, the client keeps using
 // the same lock value. The wait queues identify clients by their values, so a client with a new value would have to
-// join them again.
+// join them again. The view is that of the failed attempt, so it plans no early request yet.
 func (q *queued) resolve(ctx context.Context) {
 	o := &q.last
 	base := max(o.Elapsed, minPoll)
-	mine := o.Votes.Yes | q.lease.Granted() // a node may have granted the lock after the attempt had failed
+	mine := o.Votes.Yes | q.active.Granted() // a node may have granted the lock after the attempt had failed
 	switch {
 	// The lock was granted too late, or without the required fencing token or restart guard.
 	case o.Verdict == quorum.Won, q.nodes.Direct && o.NoVote != 0:
@@ -43,7 +43,7 @@ func (q *queued) resolve(ctx context.Context) {
 		}
 		return
 	}
-	standing := standingOf(&o.Tally, q.nodes, q.lease.Value(), mine)
+	standing := standingOf(&o.Tally, q.nodes, q.active.Value(), mine)
 	longestLeaderDelay := base * 3 / 2                                                 // a leader asks again after half of base, plus a random time of up to base
 	if standing == leads && q.view.known() && q.redsync.meetsGap(longestLeaderDelay) { // the leader would keep its keys during the whole gap
 		standing = behind
@@ -58,7 +58,7 @@ func (q *queued) resolve(ctx context.Context) {
 		q.splits++
 		q.view.askWithin(base/2 + q.lock.Machine.N(base))
 		return
-	case !q.lease.GiveBack(ctx, o, mine):
+	case !q.active.GiveBack(ctx, o, mine):
 		q.release(ctx, false)
 	}
 	if standing == taken || mine == 0 {

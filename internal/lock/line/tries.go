@@ -44,9 +44,9 @@ func (t *tries) count(now time.Time, seated bool) bool {
 	return true
 }
 
-// next begins the retry delay if needed, and returns when the next try is due. The parameter sends tells whether that try
+// schedule begins the retry delay if needed, and returns when the next try is due. The parameter sends tells whether that try
 // will send a request.
-func (t *tries) next(sends bool) time.Time {
+func (t *tries) schedule(sends bool) time.Time {
 	switch {
 	case !sends && !t.observable():
 		t.due = time.Time{}

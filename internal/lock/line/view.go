@@ -48,10 +48,10 @@ const (
 type cue int
 
 const (
-	bySchedule        cue = iota // no holder of the plain lock is known, or the client is not notified of permits
-	byPolls                       // another client holds the plain lock, and no quorum notifies this client
-	byPollsAndNotices             // a quorum would notify the client, but the lock is released silently: see silentTTL
-	byNotices                     // a quorum notifies the client, and the client relies on that
+	bySchedule        cue = iota // the keys of other clients block no quorum, or no quorum notifies the client of permits
+	byPolls                      // the keys of other clients block the plain lock, and no quorum notifies this client
+	byPollsAndNotices            // a quorum would notify the client, but the lock is released silently: see silentTTL
+	byNotices                    // a quorum notifies the client, and the client relies on that
 )
 
 // A view summarizes the latest answers of the nodes to a waiting client, and tells when that client must ask again.
@@ -59,7 +59,7 @@ type view struct {
 	asked  time.Time     // when the request was sent
 	at     time.Time     // when the nodes answered; zero before the first request
 	place  int           // the client's best place in any queue, from 1; pool.Joined if unknown; 0 without queues
-	learns cue          // how the client learns that the lock is free
+	cue    cue           // how the client learns that the lock is free
 	booked bool          // the only node has stored the client's booking
 	free   time.Time     // when the keys on a quorum of the nodes are due to expire; zero if unknown
 	soon   time.Time     // when to ask again because the lock may be free; zero if another client holds it
@@ -69,9 +69,9 @@ type view struct {
 // known reports whether the view contains any answers.
 func (v *view) known() bool { return !v.at.IsZero() }
 
-func (v *view) notified() bool { return v.learns == byNotices }
-func (v *view) listens() bool  { return v.learns == byNotices || v.learns == byPollsAndNotices }
-func (v *view) polls() bool    { return v.learns == byPolls || v.learns == byPollsAndNotices }
+func (v *view) notified() bool { return v.cue == byNotices }
+func (v *view) hears() bool    { return v.cue == byNotices || v.cue == byPollsAndNotices }
+func (v *view) polls() bool    { return v.cue == byPolls || v.cue == byPollsAndNotices }
 
 // forget makes the view unknown.
 func (v *view) forget() { *v = view{} }
@@ -79,7 +79,7 @@ func (v *view) forget() { *v = view{} }
 // update replaces the view by the answers t for a plain lock. The request was sent at the time asked, and the last answer
 // has arrived now.
 func (v *view) update(t *round.Tally, rule quorum.Rule, learns cue, asked, now time.Time) {
-	*v = view{asked: asked, at: now, learns: learns, booked: t.Answers[0].Booked}
+	*v = view{asked: asked, at: now, cue: learns, booked: t.Answers[0].Booked}
 	var gone quorum.Set
 	type end struct {
 		node int
@@ -128,7 +128,7 @@ func quorumNotifies(t *round.Tally, nodes *round.Nodes) bool {
 func (v *view) addWindow(now time.Time, place int, learns cue, free time.Time) {
 	v.at = now
 	v.place = place
-	v.learns = learns
+	v.cue = learns
 	v.free = earliest(v.free, free)
 }
 

@@ -34,7 +34,7 @@ func TestNextRequest(t *testing.T) {
 	for _, test := range []struct {
 		rule         string
 		place        int
-		learns       cue
+		cue          cue
 		customDelays bool
 		free, soon   time.Duration // after the latest answers, or never
 		poll         time.Duration
@@ -61,7 +61,7 @@ func TestNextRequest(t *testing.T) {
 		{"a client does not poll during the delay after a split vote", 1, byPolls, false, never, 7 * ms, ms, 8 * time.Second, 7 * ms},
 		{"a client asks at the earliest of these times", 1, byNotices, false, 20 * ms, 30 * ms, time.Second, 8 * time.Second, 20 * ms},
 	} {
-		v := view{at: now, place: test.place, learns: test.learns, free: after(test.free), soon: after(test.soon), poll: test.poll}
+		v := view{at: now, place: test.place, cue: test.cue, free: after(test.free), soon: after(test.soon), poll: test.poll}
 		if got := v.next(test.expiry, test.customDelays).Sub(now); got != test.want {
 			t.Errorf("%s: got %v, want %v", test.rule, got, test.want)
 		}
@@ -85,7 +85,7 @@ func TestTryWithoutRequest(t *testing.T) {
 	for _, test := range []struct {
 		rule         string
 		place        int
-		learns       cue
+		cue          cue
 		customDelays bool
 		want         bool
 	}{
@@ -98,7 +98,7 @@ func TestTryWithoutRequest(t *testing.T) {
 		{"a client that does not know its place asks at each try", pool.Joined, byNotices, false, false},
 		{"a client without a wait queue asks at each try", 0, byNotices, false, false},
 	} {
-		v := view{place: test.place, learns: test.learns}
+		v := view{place: test.place, cue: test.cue}
 		if got := v.skipsTry(test.customDelays); got != test.want {
 			t.Errorf("%s: got %v, want %v", test.rule, got, test.want)
 		}
@@ -122,8 +122,8 @@ func TestViewOfAnswers(t *testing.T) {
 		{"a known place is better than an unknown one", []pool.Answer{other(pool.Joined, 0), other(3, 0), other(pool.Joined, 0)}, 0, view{place: 3}},
 		{"the place may be unknown on all nodes", []pool.Answer{other(0, 0), other(pool.Joined, 0), other(0, 0)}, 0, view{place: pool.Joined}},
 		{"there may be no wait queues", []pool.Answer{other(0, 0), other(0, 0), other(0, 0)}, 7, view{}},
-		{"a node that has granted the lock does not report a place", []pool.Answer{mine, other(2, 0), other(2, 0)}, 7, view{place: 2, learns: byNotices}},
-		{"notifications of a quorum are enough", []pool.Answer{other(1, 0), other(1, 0), other(1, 0)}, 3, view{place: 1, learns: byNotices}},
+		{"a node that has granted the lock does not report a place", []pool.Answer{mine, other(2, 0), other(2, 0)}, 7, view{place: 2, cue: byNotices}},
+		{"notifications of a quorum are enough", []pool.Answer{other(1, 0), other(1, 0), other(1, 0)}, 3, view{place: 1, cue: byNotices}},
 		{"notifications of a minority are not enough", []pool.Answer{other(1, 0), other(1, 0), other(1, 0)}, 4, view{place: 1}},
 		{"the lock is free when a quorum of keys has expired", []pool.Answer{other(1, 9*ms), other(1, 3*ms), other(1, 5*ms)}, 0, view{place: 1, free: now.Add(6 * ms)}},
 		{"the client's own nodes need not expire", []pool.Answer{other(1, 9*ms), mine, other(1, 5*ms)}, 0, view{place: 1, free: now.Add(6 * ms)}},
@@ -142,7 +142,7 @@ func TestViewOfAnswers(t *testing.T) {
 		}
 		test.want.asked, test.want.at = now.Add(-ms), now
 		got := view{soon: now, poll: ms, booked: true} // nothing of an earlier request stays
-		got.update(tally, nodes.Rule, test.want.learns, test.want.asked, now)
+		got.update(tally, nodes.Rule, test.want.cue, test.want.asked, now)
 		if got != test.want {
 			t.Errorf("%s: got %+v, want %+v", test.rule, got, test.want)
 		}
