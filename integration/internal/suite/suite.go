@@ -162,7 +162,7 @@ func (l *testList) summary(err error) string {
 	if len(l.names) == 0 {
 		return "no test was skipped"
 	}
-	return fmt.Sprintf("skipped %d tests that need Docker: %v. With REDLATCH_DOCKER=require, they fail instead.",
+	return fmt.Sprintf("Left out: %d tests that need Docker: %v. With REDLATCH_DOCKER=require, they fail instead.",
 		len(l.names), err)
 }
 
