@@ -1,7 +1,7 @@
 package pool
 
-// A tuple is a reply whose elements have fixed types. If an element has another type, its method returns the zero value
-// and sets mistyped, so a parser needs only one check. The parser must first check the number of elements.
+// A tuple is a reply whose elements have fixed types. A method that reads an element of another type returns the zero
+// value and sets mistyped, so a parser needs only one check. The parser must first check the number of elements.
 type tuple struct {
 	elements []any
 	mistyped bool

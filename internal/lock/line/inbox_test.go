@@ -2,8 +2,8 @@ package line
 
 import "testing"
 
-// A request answers the notifications before it. If their signal stayed, that request would not wait for a distant node, whose
-// late key the holder needs.
+// A new request must clear the signal of earlier notifications. A stale signal would end the wait for a distant node, and the
+// holder would miss the key of that node.
 func TestRequestClearsTheNewsOfItsInbox(t *testing.T) {
 	nodes := testNodes(3)
 	in := inbox{nodes: nodes, subscriptions: &subscriptions{nodes: nodes, closed: true}}
