@@ -271,7 +271,8 @@ func (m *Mutex) reportNode(ctx context.Context, i int, op pool.Op, err error) {
 		if err != nil {
 			e.Kind, e.Err = NodeFailed, err
 		}
-		m.notify(health.NewContext(scope.Caller(ctx), &n.Health), e)
+		eventCtx := health.NewContext(scope.Caller(ctx), &n.Health)
+		m.notify(withLogTimers(eventCtx, m.locker.logTimers), e)
 	})
 	switch observe := m.terms.Redsync.Observe; {
 	case observe == nil:

@@ -7,11 +7,31 @@ import (
 	"weak"
 
 	"github.com/redlatch/redlatch/internal/health"
+	"github.com/redlatch/redlatch/internal/lock/tasks"
 )
 
 // logEvery is the minimum time between two log lines for the same kind of event. It applies to events that can recur on
 // every call while a server is failing.
 const logEvery = 10 * time.Second
+
+// lastLineTimeout is how long Close waits for a logger that writes a delayed line.
+const lastLineTimeout = 2 * time.Second
+
+type logTimersKey struct{}
+
+// withLogTimers adds the timers of a Locker to the context of a NodeFailed or NodeRecovered event.
+func withLogTimers(ctx context.Context, timers *tasks.Timers) context.Context {
+	return context.WithValue(ctx, logTimersKey{}, timers)
+}
+
+// logTimersOf returns what withLogTimers has added. If the program has passed the event on with another context, it returns
+// timers that are never closed.
+func logTimersOf(ctx context.Context) *tasks.Timers {
+	if timers, ok := orBackground(ctx).Value(logTimersKey{}).(*tasks.Timers); ok {
+		return timers
+	}
+	return new(tasks.Timers)
+}
 
 // A throttle limits how often one kind of event is logged.
 type throttle struct {
@@ -79,6 +99,8 @@ type nodeLog struct {
 	// mu guards the fields below.
 	mu                sync.Mutex
 	failed, recovered throttle
+	early             throttle                   // for lines that cannot be delayed; a program may close a Locker for each request
+	timers            *tasks.Timers              // those of the Locker that has reported the latest event
 	latest            Event                      // describes the latest known state
 	health            weak.Pointer[health.State] // nil if only the events are known, or the Redis client is gone
 	shown             EventKind                  // the kind of the last line; 0 before the first one
@@ -92,6 +114,7 @@ func (n *nodeLog) handle(ctx context.Context, e Event) {
 	defer n.mu.Unlock()
 	n.latest = e
 	n.health = weak.Make(health.FromContext(ctx))
+	n.timers = logTimersOf(ctx)
 	if n.enabled(ctx, e) {
 		n.writeLatest(ctx)
 	}
@@ -102,9 +125,15 @@ func (n *nodeLog) correct(ctx context.Context) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for !n.writing && n.isOutdated() && n.enabled(ctx, n.latest) {
-		if wait := time.Until(n.throttleOfLatest().next); wait > 0 {
-			n.correctAfter(wait)
-			return
+		t := n.throttleOfLatest()
+		if wait := time.Until(t.next); wait > 0 {
+			if n.correctAfter(wait) {
+				return
+			}
+			if _, ok := n.early.allow(); !ok {
+				return
+			}
+			t.next = time.Time{}
 		}
 		n.writeLatest(ctx)
 	}
@@ -122,18 +151,19 @@ func (n *nodeLog) isOutdated() bool {
 	return n.shown != 0 && n.shown != n.latest.Kind
 }
 
-// correctAfter calls correct later, because an idle program has no further event. The caller holds mu.
-func (n *nodeLog) correctAfter(wait time.Duration) {
+// correctAfter calls correct later, because an idle program has no further event. It returns false if the Locker is
+// closed. The caller holds mu.
+func (n *nodeLog) correctAfter(wait time.Duration) bool {
 	if n.delayed {
-		return
+		return true
 	}
-	n.delayed = true
-	time.AfterFunc(wait, func() {
+	n.delayed = n.timers.AfterFunc(wait, func() {
 		n.mu.Lock()
 		n.delayed = false
 		n.mu.Unlock()
 		n.correct(context.Background()) // the call is over, and a framework may have reused its context
 	})
+	return n.delayed
 }
 
 // writeLatest logs n.latest if its throttle allows that. The caller holds mu, which is unlocked during the write.

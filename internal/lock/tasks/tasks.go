@@ -1,4 +1,5 @@
-// Package tasks counts background tasks, so that a caller can wait until all of them have ended.
+// Package tasks counts background tasks, so that a caller can wait until all of them have ended. [Timers] does that for
+// delayed tasks.
 //
 // Invariant: when Wait returns true, all tasks that began before the call have ended.
 package tasks
