@@ -36,6 +36,7 @@ func init() {
 		m := mutex.(*Mutex)
 		return dropin.Mutex{Settings: &m.terms.Redsync, Machine: &m.terms.Machine, Valid: m.valid, Extend: m.extendByServers, Reacquire: m.reacquire}
 	}
+	dropin.KeyOf = func(mutex any) string { return mutex.(*Mutex).engine.Key }
 }
 
 // Name returns the name of the lock, which is also the name of its key on the servers, apart from [WithPrefix].
@@ -222,8 +223,10 @@ func (m *Mutex) stopWorkAndRelease(ctx context.Context, l *acquisition, ending l
 			ctx = context.WithoutCancel(ctx)
 		}
 	}
-	defer waitForCleanupIfEnded(ctx)
 	failure := m.locker.line.ReleaseAndWakeNext(ctx, &m.engine, l.HeldLock, ending)
+	if ctx.Err() != nil { // the program is probably about to exit, unless it has the next holder
+		scope.WaitForCleanupUntil(ctx, m.engine.Served())
+	}
 	return m.errorOf(failure)
 }
 

@@ -21,6 +21,9 @@ import (
 type Mutex struct {
 	mutex *redlatch.Mutex
 	nodes int // the number of nodes
+
+	handoffs *handoffs // those of the Redsync
+	unlocked bool      // Unlock has been called for the latest lock; guarded by handoffs.mu
 }
 
 func (m *Mutex) quorum() int { return m.nodes/2 + 1 }
@@ -50,7 +53,10 @@ func (m *Mutex) TryLock() error { return m.TryLockContext(context.Background()) 
 // expiry, these repetitions end within 800 ms. With [WithGenValueFunc], each call asks only once.
 func (m *Mutex) TryLockContext(ctx context.Context) error {
 	ctx = orBackground(ctx)
-	return m.lockError(ctx, m.inner().TryLock(ctx), 1)
+	if err := m.inner().TryLock(ctx); err != nil {
+		return m.lockError(ctx, err, 1)
+	}
+	return m.awaitUnlock(ctx)
 }
 
 // Lock calls [Mutex.LockContext] with context.Background.
@@ -60,12 +66,15 @@ func (m *Mutex) Lock() error { return m.LockContext(context.Background()) }
 // done. After a successful call, this Mutex holds the lock until it is released, or until the time that [Mutex.Until]
 // returns. A nil ctx means context.Background.
 //
+// If a Mutex of the same [Redsync] has just released the lock, LockContext waits for that Unlock to return, but for at most
+// 50 ms. The statements after that Unlock still run concurrently with the new holder.
+//
 // LockContext returns one of these errors:
 //
 //   - an [*ErrTaken] that matches [ErrFailed], if another client held the lock at the last try;
 //   - the joined errors of the failed nodes, if a node has failed. Each of them is an [*ErrNodeTaken] or a
 //     [*RedisError];
-//   - [ErrFailed], if the nodes answered only after the lock had expired;
+//   - [ErrFailed], if the lock has expired before the call could return;
 //   - an error that equals ErrFailed (==) and also matches ctx.Err(), if ctx is done. If [WithTries] allows only one
 //     try, LockContext returns the joined errors of the nodes instead;
 //   - the error from the [WithGenValueFunc] function, unchanged;
@@ -76,7 +85,10 @@ func (m *Mutex) LockContext(ctx context.Context) error {
 		return errNoTries
 	}
 	ctx = orBackground(ctx)
-	return m.lockError(ctx, m.inner().Lock(ctx), tries)
+	if err := m.inner().Lock(ctx); err != nil {
+		return m.lockError(ctx, err, tries)
+	}
+	return m.awaitUnlock(ctx)
 }
 
 // Unlock calls [Mutex.UnlockContext] with context.Background.
@@ -99,6 +111,8 @@ func (m *Mutex) UnlockContext(ctx context.Context) (bool, error) {
 		return true, nil
 	}
 	ctx = orBackground(ctx)
+	m.handoffs.beginUnlock(m)
+	defer m.handoffs.endUnlock(m)
 	err := m.mutex.Unlock(ctx)
 	return err == nil, m.unlockError(ctx, err)
 }

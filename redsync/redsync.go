@@ -13,6 +13,8 @@ type Redsync struct {
 	locker  *redlatch.Locker
 	mutexes *redlatch.Locker // a Locker for the same nodes, with the defaults of redsync
 	nodes   int              // the number of nodes
+
+	handoffs *handoffs
 }
 
 // New returns a Redsync for the given nodes. Each pool stands for one node. If there are several nodes, they must be
@@ -38,15 +40,19 @@ func New(pools ...redis.Pool) *Redsync {
 		}
 	}
 	locker := redlatch.New(nodes...)
-	return &Redsync{locker, locker.With(defaults, noOwner), len(nodes)}
+	r := &Redsync{locker: locker, nodes: len(nodes), handoffs: new(handoffs)}
+	r.mutexes = locker.With(r.defaults, noOwner)
+	return r
 }
 
 // noOwner makes values look like those of the original redsync.
 var noOwner = redlatch.WithOwner("")
 
 // defaults is an option that applies the default settings of the original redsync.
-func defaults(m *redlatch.Mutex) {
-	*dropin.Of(m).Settings = dropin.Settings{Tries: 32, Shares: true, WholeValidity: true, OutwaitsValidity: true, AnyName: true}
+func (r *Redsync) defaults(m *redlatch.Mutex) {
+	*dropin.Of(m).Settings = dropin.Settings{
+		Tries: 32, Shares: true, WholeValidity: true, OutwaitsValidity: true, AnyName: true, Served: r.handoffs.served,
+	}
 }
 
 // nodeOf returns p if it implements pool.Pool. Otherwise it returns a node that uses the connections of p.
@@ -75,7 +81,7 @@ func (r *Redsync) NewMutex(name string, options ...Option) *Mutex {
 	if r.locker == nil { // r is a zero Redsync, not created by New
 		return New().NewMutex(name, options...)
 	}
-	m := &Mutex{r.mutexes.NewMutex(name), r.nodes}
+	m := &Mutex{mutex: r.mutexes.NewMutex(name), nodes: r.nodes, handoffs: r.handoffs}
 	for _, option := range options {
 		if option == nil {
 			option = WithRedlatch(nil)

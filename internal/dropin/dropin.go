@@ -14,6 +14,10 @@ import (
 // import redlatch.
 var Of func(mutex any) Mutex
 
+// KeyOf returns the key of a *redlatch.Mutex, which consists of its prefix and its name. Package redlatch sets this variable
+// too. Unlike Of, it allocates nothing.
+var KeyOf func(mutex any) string
+
 // A Mutex contains internals of a *redlatch.Mutex.
 type Mutex struct {
 	Settings *Settings        // may be changed while no method of the mutex runs
@@ -74,6 +78,10 @@ type Settings struct {
 
 	// FailFast makes a release return without the nodes outside its quorum.
 	FailFast bool
+
+	// Served, unless nil, returns a channel that is closed when the release of a key has served a goroutine of this process.
+	// That goroutine waits for the release to return, so the release stops waiting for the nodes outside its quorum.
+	Served func(key string) <-chan struct{}
 
 	// Shuffle makes each call send its first request to a random node.
 	Shuffle bool

@@ -68,8 +68,8 @@ func (r *Round) collect(ctx context.Context, t *Tally, until time.Time, stop <-c
 }
 
 // WaitForPeers waits for the remaining nodes, but for at most twice as long as the round has taken. It does not wait
-// for nodes that are known to be slow, or with FailFast.
-func (r *Round) WaitForPeers(ctx context.Context, t *Tally) {
+// for nodes that are known to be slow, or with FailFast. The wait also ends if stop is closed.
+func (r *Round) WaitForPeers(ctx context.Context, t *Tally, stop <-chan struct{}) {
 	if r.q.FailFast {
 		return
 	}
@@ -84,7 +84,7 @@ func (r *Round) WaitForPeers(ctx context.Context, t *Tally) {
 	if !r.q.Hard {
 		wait = min(wait, r.q.Limits.Timeout, r.q.QuorumTimeout-now.Sub(r.start))
 	}
-	r.WaitForRemaining(ctx, t, now.Add(wait))
+	r.collect(ctx, t, now.Add(wait), stop)
 }
 
 // RemainingDeadline returns the time at which a call should stop waiting for the remaining nodes once a round is
