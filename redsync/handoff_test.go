@@ -117,6 +117,20 @@ func TestUnlockWithoutALockKeepsTheOrder(t *testing.T) {
 	})
 }
 
+func TestLateUnlockDoesNotProlongALockThatBeginsDuringUnlock(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		w.unlockSlowly(10 * time.Millisecond)
+		late := w.rs.NewMutex(name, redsync.WithValue("expired"))
+		time.AfterFunc(5*time.Millisecond, func() { late.Unlock() })
+
+		start := time.Now()
+		w.lock()
+		if got := time.Since(start); got > 10*time.Millisecond {
+			w.Errorf("got the lock after %v, want at most 10ms", got)
+		}
+	})
+}
+
 func TestUnlockByValueKeepsTheOrder(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		value := redsync.WithValue(w.lock().Value())
@@ -137,6 +151,32 @@ func TestLockThatExpiresBehindUnlockIsReleased(t *testing.T) {
 	})
 }
 
+// A pausingContext freezes the next caller of Done, as a pause of the process would.
+type pausingContext struct {
+	context.Context
+	pause atomic.Int64 // a time.Duration
+}
+
+func (c *pausingContext) Done() <-chan struct{} {
+	time.Sleep(time.Duration(c.pause.Swap(0)))
+	return c.Context.Done()
+}
+
+func TestLockThatExpiresBehindUnlockSparesTheNextHolder(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		w.unlockSlowly(time.Minute)
+		shared := w.rs.NewMutex(name, pauseAt(redlatch.Acquired, time.Millisecond))
+		ctx := &pausingContext{Context: w.Context()}
+		time.AfterFunc(time.Microsecond, func() { ctx.pause.Store(int64(expiry + 2*time.Second)) })
+		time.AfterFunc(expiry+time.Second, func() { shared.Lock() })
+
+		if err := shared.LockContext(ctx); !errors.Is(err, redsync.ErrFailed) {
+			w.Errorf("got %v, want ErrFailed", err)
+		}
+		w.wantTrue(shared.Extend())
+	})
+}
+
 // The Lock waits for the Unlock, so that Unlock must not go on waiting for a server that the quorum can do without.
 func TestHandoffDoesNotWaitForADistantServer(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
@@ -152,14 +192,14 @@ func TestHandoffDoesNotWaitForADistantServer(t *testing.T) {
 	}
 }
 
-// hotTurns returns how many turns four goroutines take in two seconds, on servers that are 1, 1 and 40 ms away.
+// hotTurns returns how many turns four goroutines take in a second, on servers that are 1, 1 and 40 ms away.
 func hotTurns(t *testing.T, unlock func(*redsync.Mutex)) int {
 	var turns atomic.Int32
 	inWorld(t, 3, func(w *world) {
 		for i, trip := range []time.Duration{time.Millisecond, time.Millisecond, 40 * time.Millisecond} {
 			w.faulty[i].Delay(trip/2, trip/2)
 		}
-		end := time.Now().Add(2 * time.Second)
+		end := time.Now().Add(time.Second)
 		var goroutines sync.WaitGroup
 		for i := range 4 {
 			goroutines.Go(func() {
