@@ -16,7 +16,7 @@ import (
 //
 // A writer that does not use the wait queue can starve beside readers that overlap all the time. That applies to
 // redsync, to [WithPolling], and to the drop-in with WithGenValueFunc, with a pool of your own, or while it polls beside
-// redsync. For earlier releases, see docs/upgrading.md.
+// redsync. For earlier releases, see docs/upgrading-older.md.
 //
 // A free read costs two commands. Each reader asks the servers itself, so a peak of reads can fill the client's
 // connection pool.
