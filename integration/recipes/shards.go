@@ -1,0 +1,57 @@
+package recipes
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"sync"
+
+	"github.com/redlatch/redlatch"
+)
+
+// Spread runs work for this replica's share of the shards, until ctx ends. The work must run until its context is
+// cancelled, and then return promptly.
+func Spread(ctx context.Context, locker *redlatch.Locker, shards int, work func(ctx context.Context, shard int)) error {
+	for ctx.Err() == nil {
+		// Each replica is a reader of this lock, so the number of readers is the number of replicas.
+		err := locker.Do(ctx, "lock:replicas", func(ctx context.Context) (err error) {
+			replicas, stop := 0, func() {}
+			var status redlatch.Status
+			for status, err = range locker.Watch(ctx, "lock:replicas") {
+				if status.Readers > 0 && status.Readers != replicas {
+					stop()
+					replicas = status.Readers
+					stop = startShare(ctx, locker, replicas, shards, work)
+				}
+			}
+			stop()
+			return err
+		}, redlatch.WithShared())
+		if errors.Is(err, redlatch.ErrConfig) || errors.Is(err, redlatch.ErrClosed) {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// startShare acquires a seat, and then the shards of that seat. With three replicas, seat 1 has the shards 1, 4, 7, ...
+func startShare(ctx context.Context, locker *redlatch.Locker, replicas, shards int, work func(context.Context, int)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var group sync.WaitGroup
+	group.Go(func() {
+		locker.Lead(ctx, "lock:seat", func(ctx context.Context) error {
+			seat := redlatch.FromContext(ctx).Permit()
+			for shard := seat; shard < shards; shard += replicas {
+				group.Go(func() {
+					locker.Lead(ctx, "lock:shard:"+strconv.Itoa(shard), func(ctx context.Context) error {
+						work(ctx, shard)
+						return nil
+					})
+				})
+			}
+			<-ctx.Done()
+			return nil
+		}, redlatch.WithPermits(replicas))
+	})
+	return func() { cancel(); group.Wait() }
+}
