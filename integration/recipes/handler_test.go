@@ -9,6 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/pool/memory"
+	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 func TestCheckOut(t *testing.T) {
@@ -36,5 +37,24 @@ func TestCheckOut(t *testing.T) {
 		other.Release()
 		locker.Close(t.Context())
 		wantStatus("7", nil, http.StatusServiceUnavailable)
+	})
+}
+
+func TestCheckOutDuringOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := pooltest.Wrap(memory.New())
+		server.Hang()
+		defer server.Resume()
+		handler := CheckOut(redlatch.New(server), func(context.Context, string) error {
+			t.Error("the order was placed without the lock")
+			return nil
+		})
+
+		request, response := httptest.NewRequest(http.MethodPost, "/", nil), httptest.NewRecorder()
+		request.SetPathValue("cart", "7")
+		handler(response, request)
+		if response.Code != http.StatusServiceUnavailable {
+			t.Errorf("got the status %d, want 503", response.Code)
+		}
 	})
 }

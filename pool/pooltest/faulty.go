@@ -50,6 +50,9 @@ func WrapUnbounded(p pool.Pool) *Faulty { return &Faulty{inner: p, unbounded: tr
 
 // Hang makes the node store requests without answering them. The node then behaves like a server
 // whose process is stopped. Calls return when their context is done or their timeout has passed.
+//
+// A test that calls Hang in a testing/synctest bubble must also call [Faulty.Resume], for example
+// with defer. Otherwise, a release keeps waiting for the node, and the test panics at its end.
 func (f *Faulty) Hang() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
