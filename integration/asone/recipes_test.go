@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strconv"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch"
@@ -179,4 +181,52 @@ func uploads(ctx context.Context, w *world) {
 		upload.use(5 * time.Millisecond)(ctx) // the lock stays held while the message travels
 		return recipes.ConvertUpload(ctx, w.neighbor(r).locker, value, upload.use(turn))
 	})
+}
+
+// thumbnails lets all replicas make the same thumbnail. A failed minority is no outage, so only one may run the work.
+func thumbnails(ctx context.Context, w *world) {
+	w.ticks(ctx, everyReplica, func(ctx context.Context, r *replica, t *tick) error {
+		return mayBeTaken(recipes.DoEvenIfDown(ctx, r.locker, t.name, t.job(longJob)))
+	})
+}
+
+// shards spreads shards over the replicas, the last of which joins after the servers have changed. Each replica must run
+// its share from two seconds after the start, and again from two seconds after the join.
+func shards(ctx context.Context, w *world) {
+	const n, joinTime, settleTime = 12, 5 * time.Second, 2 * time.Second
+	all := w.newResources(n)
+	var shares [replicas]atomic.Int64
+	var running sync.WaitGroup
+	join := func(r *replica) {
+		running.Go(func() {
+			recipes.Spread(ctx, r.locker, n, func(ctx context.Context, shard int) {
+				all[shard].enter(1)
+				shares[r.number].Add(1)
+				<-ctx.Done()
+				shares[r.number].Add(-1)
+				all[shard].leave(1)
+			})
+		})
+	}
+	watch := func(members int) {
+		time.Sleep(settleTime)
+		for range (joinTime - settleTime) / turn {
+			for i := range members {
+				w.observe(ctx, func() error {
+					if got, want := shares[i].Load(), int64(n/members); got != want {
+						return fmt.Errorf("replica %d runs %d shards, want %d", i, got, want)
+					}
+					return nil
+				})
+			}
+			time.Sleep(turn)
+		}
+	}
+	for _, r := range w.replicas[:replicas-1] {
+		join(r)
+	}
+	watch(replicas - 1)
+	join(w.replicas[replicas-1])
+	watch(replicas)
+	running.Wait()
 }

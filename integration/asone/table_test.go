@@ -37,6 +37,8 @@ var programs = []program{
 	{"drop-in-cron", dropInCron},
 	{"drop-in-cron-in-new-processes", dropInCronInNewProcesses},
 	{"short-wait", shortWait},
+	{"thumbnails", thumbnails},
+	{"shards", shards},
 }
 
 func TestMain(m *testing.M) {
