@@ -3,6 +3,7 @@ package recipes
 import (
 	"context"
 	"errors"
+	"math"
 	"strconv"
 	"sync"
 
@@ -12,6 +13,7 @@ import (
 // Spread runs work for this replica's share of the shards, until ctx ends. The work must run until its context is
 // cancelled, and then return promptly.
 func Spread(ctx context.Context, locker *redlatch.Locker, shards int, work func(ctx context.Context, shard int)) error {
+	locker = locker.With(redlatch.WithMaxWait(math.MaxInt64)) // never give up on a shard, even if the Locker has a limit
 	for ctx.Err() == nil {
 		// Each replica is a reader of this lock, so the number of readers is the number of replicas.
 		err := locker.Do(ctx, "lock:replicas", func(ctx context.Context) (err error) {

@@ -56,7 +56,7 @@ func (f *fleet) join() *member {
 	if f.fault != nil {
 		f.fault(m.links[0])
 	}
-	locker := redlatch.New(pools...)
+	locker := redlatch.New(pools...).With(redlatch.WithMaxWait(time.Millisecond)) // a limit that is meant for other locks
 	ctx, stop := context.WithCancel(f.Context())
 	m.stop = stop
 	var group sync.WaitGroup
