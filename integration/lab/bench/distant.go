@@ -53,7 +53,7 @@ func distant(ctx context.Context, b *bench) error {
 		return err
 	})
 	group.Go(func() (err error) {
-		ofMutexes, err = saturate(ctx, peer.Config{Peer: redsync, Servers: proxies, Expiry: expiry, Validity: true}, distantPermits)
+		ofMutexes, err = saturate(ctx, peer.Config{Peer: redsync, Servers: proxies, Expiry: expiry, Judged: true}, distantPermits)
 		return err
 	})
 	if err := group.Wait(); err != nil {

@@ -71,7 +71,7 @@ func requests(ctx context.Context, b *bench) error {
 func (s stream) play(ctx context.Context, server string) (map[peer.Peer]outcome, error) {
 	ctx, end := context.WithCancel(ctx) // kills the processes
 	defer end()
-	processes, err := openReplicas(ctx, streamProcesses, peer.Config{Servers: []string{server}, Expiry: expiry, Validity: true}, streamPeers)
+	processes, err := openReplicas(ctx, streamProcesses, peer.Config{Servers: []string{server}, Expiry: expiry, Judged: true}, streamPeers)
 	if err != nil {
 		return nil, err
 	}

@@ -35,7 +35,7 @@ type Config struct {
 
 func (c Config) peer() peer.Config {
 	config := peer.Config{
-		Peer: c.Library.on(c.Situation.Client), Expiry: peer.Expiry, Permits: demands[c.Situation.Load].Permits, Validity: true,
+		Peer: c.Library.on(c.Situation.Client), Expiry: peer.Expiry, Permits: demands[c.Situation.Load].Permits, Judged: true,
 		Servers: c.Access.Addrs, Cluster: c.Situation.Deployment == cluster, User: c.Access.User, Password: c.Access.Password, Untuned: true,
 	}
 	if c.Situation.Deployment == sentinel {
@@ -62,7 +62,7 @@ func (w *Worker) Open(c Config, _ *None) error {
 		return err
 	}
 	w.caller = &workload.Caller{
-		Library: config.Peer.Library(), Do: lock, Until: peer.Until, Name: c.name,
+		Do: lock, Nodes: config.Nodes(), Until: peer.Until, Name: c.name,
 		Demand: demands[c.Situation.Load], MaxWait: c.Situation.Deployment.maxWait(),
 	}
 	w.traffic = &traffic{get: get, key: "ordinary{" + c.Tags[0] + "}"}

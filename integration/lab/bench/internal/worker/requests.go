@@ -22,7 +22,7 @@ type RequestArgs struct {
 // Requests makes the calls of a plan, and returns the records. The peer must support [peer.Until].
 func (w *Worker) Requests(a RequestArgs, calls *[]workload.Call) error {
 	caller := workload.Caller{
-		Library: a.Peer.Library(), Do: w.peers[a.Peer], Until: peer.Until, Demand: a.Demand, MaxWait: maxWait,
+		Do: w.peers[a.Peer], Nodes: w.config.Nodes(), Until: peer.Until, Demand: a.Demand, MaxWait: maxWait,
 		Name: func(lock int) string { return fmt.Sprint(a.Prefix, lock) },
 	}
 	caller.Follow(context.Background(), a.Plan, a.Start, a.End)

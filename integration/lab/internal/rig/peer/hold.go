@@ -14,7 +14,7 @@ import (
 var errTaken = errors.New("the lock is taken or was lost")
 
 // Until returns the end of the validity of a lock. The context must be the one that a [Do] of redlatch has passed to its
-// function. With [Config.Validity], it can also come from the libraries Redsync and DropIn.
+// function. With [Config.Judged], it can also come from the libraries Redsync and DropIn.
 func Until(ctx context.Context) time.Time {
 	if m, ok := ctx.Value(mutexKey{}).(mutex); ok {
 		return m.Until()
@@ -22,16 +22,32 @@ func Until(ctx context.Context) time.Time {
 	return redlatch.FromContext(ctx).Until()
 }
 
-// Lost reports whether an error says that the caller no longer held its lock. The error must come from a [Do] of the
-// library l that has called its function.
-func (l Library) Lost(err error) bool {
-	switch {
-	case errors.Is(err, errTaken):
-		return true
-	case l == DropIn:
-		return errors.Is(err, dropin.ErrLockAlreadyExpired) || errors.As(err, new(*dropin.ErrTaken)) || errors.As(err, new(*dropin.ErrNodeTaken))
-	case l == Redsync:
-		return errors.Is(err, redsync.ErrLockAlreadyExpired) || errors.As(err, new(*redsync.ErrTaken)) || errors.As(err, new(*redsync.ErrNodeTaken))
+// Revoked reports whether the library has cancelled the context of the work because the lock is lost.
+func Revoked(ctx context.Context) bool { return errors.Is(context.Cause(ctx), redlatch.ErrLost) }
+
+// Gone reports whether an error shows that no quorum of the nodes can still have the caller's key. A node that has failed
+// might have the key. The error must come from a [Do] of redlatch, the drop-in or redsync that has called its function.
+func Gone(err error, nodes int) bool {
+	if errors.Is(err, redlatch.ErrLost) || errors.As(err, new(*redsync.ErrTaken)) || errors.As(err, new(*dropin.ErrTaken)) {
+		return true // the library has counted the nodes itself
 	}
-	return errors.Is(err, redlatch.ErrLost)
+	return nodes-nodesWithoutKey(err) < nodes/2+1
+}
+
+// nodesWithoutKey counts the nodes that have answered Unlock with a missing key, or with the key of another client.
+// Redsync and the drop-in join one error for each node.
+func nodesWithoutKey(err error) (n int) {
+	switch err := err.(type) {
+	case *redsync.ErrNodeTaken, *dropin.ErrNodeTaken:
+		return 1
+	case interface{ Unwrap() []error }:
+		for _, inner := range err.Unwrap() {
+			n += nodesWithoutKey(inner)
+		}
+		return n
+	}
+	if errors.Is(err, redsync.ErrLockAlreadyExpired) || errors.Is(err, dropin.ErrLockAlreadyExpired) {
+		return 1
+	}
+	return 0
 }

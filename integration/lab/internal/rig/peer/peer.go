@@ -77,15 +77,26 @@ type Config struct {
 	Servers []string      // host:port; the raw rueidis client, redislock and rueidislock use only the first server
 	Expiry  time.Duration // the expiry of each lock
 
-	Permits  int  // only for redlatch; 0 means a plain lock
-	Validity bool // makes [Until] work with redsync and the drop-in, at the cost of an allocation in each call
-	NoWait   bool // each call of redlatch, redsync or the drop-in makes a single try
+	Permits int  // only for redlatch; 0 means a plain lock
+	NoWait  bool // each call of redlatch, redsync or the drop-in makes a single try
+
+	// Judged makes redlatch, redsync and the drop-in report the same facts, at the cost of allocations in each call.
+	// [Until] then works with each of them, and each returns the error of a release that no quorum has confirmed.
+	Judged bool
 
 	Cluster        bool   // the servers belong to one Redis Cluster; go-redis v8 needs at least two of them
 	Master         string // if it is not empty, the server is a Sentinel that monitors a master with this name
 	User, Password string
 	Connections    int  // the size of the pool of go-redis v9; 0 means the default
 	Untuned        bool // rueidis has its default settings, such as client-side caching, and redigo keeps fewer connections
+}
+
+// Nodes returns the number of independent servers. A Cluster counts as one.
+func (c Config) Nodes() int {
+	if c.Cluster {
+		return 1
+	}
+	return len(c.Servers)
 }
 
 // Expiry is the default expiry of both redlatch and redsync.

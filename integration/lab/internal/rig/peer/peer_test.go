@@ -86,22 +86,3 @@ func TestPeersShareAClient(t *testing.T) {
 		}
 	}
 }
-
-func TestValidityAndLoss(t *testing.T) {
-	for _, library := range []Library{Default, DropIn, Redsync} {
-		server := miniredis.RunT(t)
-		do, err := new(Clients).Open(Config{Peer: library.On(GoRedis), Servers: []string{server.Addr()}, Expiry: time.Hour, Validity: true})
-		if err != nil {
-			t.Fatal(err)
-		}
-		err = do(t.Context(), "name", func(ctx context.Context) error {
-			if left := time.Until(Until(ctx)); left <= 0 || left > time.Hour {
-				t.Errorf("%s: got a validity of %v, want up to an hour", library, left)
-			}
-			return server.Set("name", "another holder")
-		})
-		if !library.Lost(err) || library.Lost(context.Canceled) {
-			t.Errorf("%s: got %v, want only this error to mean a lost lock", library, err)
-		}
-	}
-}

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -23,9 +24,26 @@ func Redlatch(c Config) (*redlatch.Locker, error) {
 
 func openRedlatch(c Config, sources []source) (Do, error) {
 	locker := newLocker(c, sources)
+	if c.Judged {
+		return reportingRelease(locker), nil
+	}
 	return func(ctx context.Context, name string, fn func(context.Context) error) error {
 		return locker.Do(ctx, name, fn)
 	}, nil
+}
+
+// reportingRelease returns a Do that fails if its release fails, as Unlock does. Locker.Do reports an unconfirmed or late
+// release only to its hooks.
+func reportingRelease(locker *redlatch.Locker) Do {
+	return func(ctx context.Context, name string, fn func(context.Context) error) error {
+		var release error // needs no guard: Do sends this event before it returns
+		err := locker.Do(ctx, name, fn, redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
+			if e.Kind == redlatch.ReleaseFailed {
+				release = e.Err
+			}
+		}))
+		return cmp.Or(err, release)
+	}
 }
 
 func newLocker(c Config, sources []source) *redlatch.Locker {

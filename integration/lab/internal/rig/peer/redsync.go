@@ -65,7 +65,7 @@ func withMutex(c Config, newMutex func(name string) mutex) Do {
 		if extends {
 			return errors.Join(extendDuring(ctx, m, c.Expiry/3, fn), unlock(m))
 		}
-		if c.Validity {
+		if c.Judged {
 			ctx = context.WithValue(ctx, mutexKey{}, m)
 		}
 		return errors.Join(fn(ctx), unlock(m))

@@ -20,16 +20,16 @@ type Call struct {
 	Ended    time.Duration // when the work ended, or the validity of the lock if that was earlier
 	Deadline time.Duration // when the caller gives up; 0 if the request has no timeout
 	InTime   bool          // the work was completed under a valid lock, before the deadline
-	Lost     bool
-	Error    string // empty if the call succeeded
-	Staged   bool   // the call belongs to the event, and not to the load
+	Lost     bool          // see ending.lost
+	Error    string        // empty if the call succeeded
+	Staged   bool          // the call belongs to the event, and not to the load
 }
 
 // A Caller makes and records the calls of one process. It enforces all limits through the context, so they are the same
 // for every library. It is safe for concurrent use.
 type Caller struct {
-	Library peer.Library
 	Do      peer.Do
+	Nodes   int                             // see [peer.Config.Nodes]
 	Until   func(context.Context) time.Time // see [peer.Until]
 	Name    func(lock int) string
 	Demand  Demand        // zero if the requests have no timeout
@@ -67,16 +67,18 @@ func (r *Caller) Call(ctx context.Context, c Call, work func(context.Context)) b
 	defer giveUp.Stop()
 	c.Error = "the call has not returned"
 	update := r.record(c)
+	var end ending
 	err := r.Do(ctx, r.Name(c.Lock), func(ctx context.Context) error {
 		if !giveUp.Stop() { // some clients ignore the context while they wait for a reply
 			return errGaveUp
 		}
 		c.Held, c.Answered = true, soak.Clock()
 		work(ctx)
-		now := soak.Clock() // if the process is suspended after this line, the hold seems shorter, and never longer
-		left := time.Until(r.Until(ctx))
-		c.Ended, c.Lost = now+min(0, left), left <= 0
-		c.InTime = now < c.Deadline && ctx.Err() == nil && !c.Lost
+		end.worked = soak.Clock() // if the process is suspended after this line, the hold seems shorter, and never longer
+		end.valid = end.worked + time.Until(r.Until(ctx))
+		end.revoked = peer.Revoked(ctx)
+		c.Ended, c.Lost = min(end.worked, end.valid), end.lost()
+		c.InTime = end.worked < c.Deadline && ctx.Err() == nil && !c.Lost
 		update(c)
 		return nil
 	})
@@ -84,10 +86,12 @@ func (r *Caller) Call(ctx context.Context, c Call, work func(context.Context)) b
 	if err != nil {
 		c.Error = err.Error()
 	}
-	if !c.Held {
+	if c.Held {
+		end.returned, end.gone = soak.Clock(), peer.Gone(err, r.Nodes)
+		c.Lost = end.lost()
+		c.InTime = c.InTime && !c.Lost
+	} else {
 		c.Answered = soak.Clock()
-	} else if r.Library.Lost(err) {
-		c.Lost = true
 	}
 	update(c)
 	return c.Held

@@ -16,6 +16,7 @@ func callerWith(wait time.Duration) *Caller {
 			time.Sleep(wait)
 			return fn(ctx)
 		},
+		Nodes:   1,
 		Until:   func(context.Context) time.Time { return time.Now().Add(time.Hour) },
 		Name:    func(int) string { return "name" },
 		MaxWait: time.Minute,
