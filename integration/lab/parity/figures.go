@@ -56,34 +56,17 @@ func evaluate(logs []Log, permits int, counted span, deadline time.Duration) fig
 		for _, c := range log.Calls {
 			if c.Held && c.Ended > c.Answered {
 				holds[c.Lock] = append(holds[c.Lock], c)
-			}
-			if c.Staged {
-				continue
-			}
-			f.calls++
-			f.waits = append(f.waits, cmp.Or(c.Answered, deadline)-c.Called)
-			if c.Held && counted.contains(c.Answered) {
-				f.turns++
-			}
-			if c.InTime && counted.contains(c.Ended) {
-				f.inTime++
-			}
-			if c.Deadline != 0 && !c.InTime {
-				f.late++
-			}
-			if c.Lost {
-				f.lost++
-			} else if c.Error != "" {
-				f.failed++
-			}
-			if c.Error != "" {
-				f.errors = append(f.errors, c.Error)
+			} else {
+				f.addCall(c, counted, deadline)
 			}
 		}
 	}
 	for _, calls := range holds {
 		workload.SortByStart(calls)
-		f.secondHolders += secondHolders(calls, permits)
+		f.secondHolders += markDisplaced(calls, permits)
+		for _, c := range calls {
+			f.addCall(c, counted, deadline)
+		}
 		f.overtaken += workload.Overtaken(calls)
 		if permits == 1 {
 			f.gaps = append(f.gaps, workload.Gaps(calls)...)
@@ -91,6 +74,32 @@ func evaluate(logs []Log, permits int, counted span, deadline time.Duration) fig
 		f.handoffs = append(f.handoffs, handoffTimes(calls)...)
 	}
 	return f
+}
+
+// addCall counts a call of the load. A call with an error is either a lost lock or a failed call.
+func (f *figures) addCall(c workload.Call, counted span, deadline time.Duration) {
+	if c.Staged {
+		return
+	}
+	f.calls++
+	f.waits = append(f.waits, cmp.Or(c.Answered, deadline)-c.Called)
+	if c.Held && counted.contains(c.Answered) {
+		f.turns++
+	}
+	if c.InTime && counted.contains(c.Ended) {
+		f.inTime++
+	}
+	if c.Deadline != 0 && !c.InTime {
+		f.late++
+	}
+	if c.Lost {
+		f.lost++
+	} else if c.Error != "" {
+		f.failed++
+	}
+	if c.Error != "" {
+		f.errors = append(f.errors, c.Error)
+	}
 }
 
 func (f *figures) addGets(gets []Get) {
@@ -102,18 +111,22 @@ func (f *figures) addGets(gets []Get) {
 	}
 }
 
-// secondHolders returns how many holds of one lock began while earlier, valid holds occupied all permits. The holds are
-// sorted by their start.
-func secondHolders(holds []workload.Call, permits int) (n int) {
-	var holders []workload.Call
-	for _, c := range holds {
-		holders = slices.DeleteFunc(holders, func(h workload.Call) bool { return h.Ended <= c.Answered })
-		if len(holders) >= permits {
-			n++
+// markDisplaced returns how many holds of one lock began while earlier, valid holds occupied all permits. It marks the
+// displaced holds as lost, whatever their library has reported. With several permits, the oldest holds count as displaced.
+// The holds are sorted by their start.
+func markDisplaced(holds []workload.Call, permits int) (secondHolders int) {
+	var holders []*workload.Call
+	for i, c := range holds {
+		holders = slices.DeleteFunc(holders, func(h *workload.Call) bool { return h.Ended <= c.Answered })
+		holders = append(holders, &holds[i])
+		if excess := len(holders) - permits; excess > 0 {
+			secondHolders++
+			for _, h := range holders[:excess] {
+				h.Lost, h.InTime = true, false
+			}
 		}
-		holders = append(holders, c)
 	}
-	return n
+	return secondHolders
 }
 
 // handoffTimes returns a duration for each hold whose call was waiting at the end of another hold. The duration begins

@@ -38,6 +38,35 @@ func TestSecondHolders(t *testing.T) {
 	}
 }
 
+func TestDisplacedHolderHasLostItsLock(t *testing.T) {
+	first, second := held(0, 1, 10, 50), held(0, 1, 20, 30)
+	unconfirmed, reported, inTime := first, first, first
+	unconfirmed.Error = "no answer"
+	reported.Error, reported.Lost = "taken", true
+	inTime.InTime = true
+	type counts struct{ lost, failed, inTime int }
+	for name, c := range map[string]struct {
+		calls   []workload.Call
+		permits int
+		want    counts
+	}{
+		"unnoticed":                 {[]workload.Call{second, first}, 1, counts{lost: 1}},
+		"with a failed release":     {[]workload.Call{unconfirmed, second}, 1, counts{lost: 1}},
+		"reported by the library":   {[]workload.Call{reported, second}, 1, counts{lost: 1}},
+		"before the deadline":       {[]workload.Call{inTime, second}, 1, counts{lost: 1}},
+		"twice":                     {[]workload.Call{first, second, held(0, 1, 35, 40)}, 1, counts{lost: 1}},
+		"the second holder too":     {[]workload.Call{first, second, held(0, 1, 25, 40)}, 1, counts{lost: 2}},
+		"after the work":            {[]workload.Call{unconfirmed, held(0, 1, 50, 60)}, 1, counts{failed: 1}},
+		"as many holds as permits":  {[]workload.Call{inTime, second}, 2, counts{inTime: 1}},
+		"more holders than permits": {[]workload.Call{inTime, second, held(0, 1, 25, 40)}, 2, counts{lost: 1}},
+	} {
+		f := evaluate([]Log{{Calls: c.calls}}, c.permits, span{0, 100}, 100)
+		if got := (counts{f.lost, f.failed, f.inTime}); got != c.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
+	}
+}
+
 func TestEvaluate(t *testing.T) {
 	lost, staged := held(0, 30, 60, 70), held(0, 70, 80, 90)
 	lost.Lost, lost.Error, staged.Staged = true, "expired", true
@@ -74,7 +103,7 @@ func TestEvaluateTheRestOfTheProgram(t *testing.T) {
 
 // The records of a worker reveal a lock that does not exclude. A holder whose lock has expired is not a second holder.
 func TestWorkerRecordsSecondHolders(t *testing.T) {
-	for validity, want := range map[time.Duration][2]int{time.Hour: {1, 0}, -time.Hour: {0, 2}} {
+	for validity, want := range map[time.Duration][2]int{time.Hour: {1, 1}, -time.Hour: {0, 2}} {
 		w := callerWith(validity, func(ctx context.Context, _ string, fn func(context.Context) error) error { return fn(ctx) })
 		w.Call(t.Context(), workload.Call{Called: soak.Clock()}, func(ctx context.Context) {
 			w.Call(ctx, workload.Call{Called: soak.Clock()}, workload.Working(time.Microsecond))
@@ -89,5 +118,5 @@ func TestWorkerRecordsSecondHolders(t *testing.T) {
 // callerWith returns a Caller whose locks have the given validity left at the end of the work.
 func callerWith(validity time.Duration, do peer.Do) *workload.Caller {
 	until := func(context.Context) time.Time { return time.Now().Add(validity) }
-	return &workload.Caller{Do: do, Until: until, Name: Config{Tags: []string{"a"}}.name, MaxWait: time.Hour}
+	return &workload.Caller{Do: do, Nodes: 1, Until: until, Name: Config{Tags: []string{"a"}}.name, MaxWait: time.Hour}
 }

@@ -76,7 +76,7 @@ func TestOrderAndHandoffs(t *testing.T) {
 
 func TestHoldersBeyondThePermits(t *testing.T) {
 	holds := []workload.Call{held(0, 1, 10, 50), held(0, 1, 20, 30), held(0, 1, 30, 60), held(0, 1, 40, 45)}
-	if got := secondHolders(holds, 2); got != 1 {
+	if got := markDisplaced(holds, 2); got != 1 {
 		t.Errorf("got %d holders too many, want 1", got)
 	}
 }
