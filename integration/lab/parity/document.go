@@ -153,10 +153,14 @@ func failuresRows(rows []row, own contender) []report.Headline {
 	}
 }
 
-// connectionRatios divides the peak connections of Do by redsync's, for each row in which both have run.
+// connectionRatios divides the peak connections of Do by redsync's, for each row in which both have run. Only first
+// runs count, as in total.
 func connectionRatios(rows []row) (ratios []float64) {
 	for _, r := range rows {
-		if f := r.sum().figures; f[original].connections > 0 {
+		if r.missing() {
+			continue
+		}
+		if f := r.runs[0].figures; f[original].connections > 0 {
 			ratios = append(ratios, float64(f[do].connections)/float64(f[original].connections))
 		}
 	}

@@ -56,6 +56,7 @@ func TestHeadlineShowsTheWorstConnections(t *testing.T) {
 	for _, factor := range []int{1, 9, 2} {
 		rows = append(rows, rowWith(sixRow, func(f *figures) { f.connections *= factor }))
 	}
+	rows[2].runs = append(rows[2].runs, runWith(func(*figures) {})) // a repetition must not improve the worst case
 	if got, want := readmeRows(rows)[2].Redlatch, "2.00 × / 9.00 ×"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
