@@ -103,7 +103,8 @@ func totals(rows []row) string {
 }
 
 const totalsNote = `Faults are stalls, dropped connections, failovers and crashes. Callers of saturated locks can time out
-without any fault. GETs stand for the program's other commands. A second holder acquires a held lock.
+without any fault. GETs stand for the program's other commands. A second holder acquires a held lock,
+which the first holder has then lost. After work that ended in time, a late or unconfirmed release is a failed call.
 The [restart guard](../operating.md#choosing-a-protection) is off, and crashed servers lose their data.`
 
 // failuresByDeployment splits the calls that fail under faults, because most of them belong to a few deployments.
