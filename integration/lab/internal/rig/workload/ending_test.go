@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/go-redsync/redsync/v4"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/soak"
 	dropin "github.com/redlatch/redlatch/redsync"
 )
 
@@ -65,5 +67,25 @@ func TestCallerJudgesAllLibrariesAlike(t *testing.T) {
 		if got := r.Calls()[0]; got.Lost != c.lost || got.Error == "" || got.InTime != (!c.lost && c.cause == nil) {
 			t.Errorf("%s: got %+v, want an error and Lost = %t", name, got, c.lost)
 		}
+	}
+}
+
+// The fake clock fixes the validity that is left after the work. The release reads the real clock, which is always later.
+func TestReleaseAfterTheValidityIsAFailedCall(t *testing.T) {
+	for _, release := range []error{redsync.ErrLockAlreadyExpired, dropin.ErrLockAlreadyExpired, redlatch.ErrLost} {
+		synctest.Test(t, func(t *testing.T) {
+			r := callerWith(0)
+			r.Until = func(context.Context) time.Time { return time.Now().Add(time.Nanosecond) }
+			r.Do = func(ctx context.Context, _ string, fn func(context.Context) error) error {
+				err := fn(ctx)
+				for worked := soak.Clock(); soak.Clock() == worked; { // a clock can be coarse
+				}
+				return errors.Join(err, release)
+			}
+			r.Call(t.Context(), Call{}, func(context.Context) {})
+			if c := r.Calls()[0]; c.Lost || c.Error != release.Error() {
+				t.Errorf("got %+v, want a failed call", c)
+			}
+		})
 	}
 }
