@@ -93,7 +93,7 @@ func (cs *Clients) source(client Client, c Config) (source, error) {
 
 func (cs *Clients) connect(client Client, c Config) (source, error) {
 	switch client {
-	case GoRedis, PerRequest:
+	case GoRedis, Deadlines, PerRequest:
 		return goRedisSource(cs.newGoRedis(c)), nil
 	case AutoPipeline:
 		return cs.connectPipeline(c)

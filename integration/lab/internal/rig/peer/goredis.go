@@ -19,6 +19,7 @@ func (cs *Clients) newGoRedis(c Config) redis9.UniversalClient {
 	return redis9.NewUniversalClient(&redis9.UniversalOptions{
 		Addrs: c.Servers, IsClusterMode: c.Cluster, MasterName: c.Master,
 		Username: c.User, Password: c.Password, Dialer: cs.Dial, PoolSize: c.Connections,
+		ContextTimeoutEnabled: c.Peer.Client() == Deadlines,
 	})
 }
 

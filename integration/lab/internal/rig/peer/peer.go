@@ -29,6 +29,8 @@ const (
 	DropIn      Library = "redlatch's drop-in"
 	Redsync     Library = "redsync"
 	FailFast    Library = "redsync with `WithFailFast`"
+	Tuned       Library = "redsync, tuned"              // with WithFailFast and a short timeout
+	LongDelays  Library = "redsync, tuned, long delays" // like Tuned, with five times the default retry delays
 	Extending   Library = "redsync with `Extend`"
 	Restoring   Library = "redsync with `Extend` and `WithSetNXOnExtend`"
 	Redislock   Library = "redislock"
@@ -43,6 +45,7 @@ type Client string
 const (
 	GoRedis      Client = "go-redis"
 	AutoPipeline Client = "`AutoPipeline()`"
+	Deadlines    Client = "go-redis with `ContextTimeoutEnabled`"
 	Rueidis      Client = "rueidis"
 	Redigo       Client = "redigo"
 	GoRedis8     Client = "go-redis-v8"
@@ -110,7 +113,7 @@ func (cs *Clients) Open(c Config) (Do, error) {
 		open = openRedlatch
 	case library == DropIn:
 		open = openDropIn
-	case library == Redsync, library == FailFast, library == Extending, library == Restoring:
+	case library == Redsync, library == FailFast, library == Tuned, library == LongDelays, library == Extending, library == Restoring:
 		open = openRedsync
 	case c.Peer == Redislock.On(GoRedis), c.Peer == Redislock.On(AutoPipeline):
 		open = openRedislock

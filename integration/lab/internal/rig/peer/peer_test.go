@@ -12,6 +12,7 @@ import (
 // TestDo omits rueidislock and the restart guard, because the test server lacks CLIENT TRACKING and a run ID.
 func TestDo(t *testing.T) {
 	peers := []Peer{Raw.On(Redigo), Raw.On(Rueidis), Redislock.On(GoRedis), FailFast.On(Redigo), Extending.On(GoRedis), Restoring.On(GoRedis)}
+	peers = append(peers, Tuned.On(Deadlines), LongDelays.On(Deadlines))
 	for _, client := range []Client{Redigo, GoRedis, AutoPipeline, Rueidis} {
 		peers = append(peers, Default.On(client), Batching.On(client), Redsync.On(client))
 	}

@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"time"
 
 	"github.com/go-redsync/redsync/v4"
@@ -15,6 +16,13 @@ import (
 // limit, because a stall prolongs the tries of each library differently. The number is finite, so that the drop-in
 // counts its tries as it does by default.
 const tries = 1_000_000
+
+// tunedTimeoutFactor limits each try to 20 ms of the default expiry. WithFailFast alone is not enough beside a hung node:
+// after a split vote, redsync still waits for that node, and keeps its key meanwhile.
+const tunedTimeoutFactor = 0.0025
+
+// longDelay makes split votes rare, because the waiters seldom disturb the process that has just released the lock.
+func longDelay(int) time.Duration { return 250*time.Millisecond + rand.N(time.Second) }
 
 // A mutex belongs to redsync or to the drop-in.
 type mutex interface {
@@ -34,6 +42,10 @@ func openRedsync(c Config, sources []source) (Do, error) {
 	switch c.Peer.Library() {
 	case FailFast:
 		options = append(options, redsync.WithFailFast(true))
+	case Tuned:
+		options = append(options, redsync.WithFailFast(true), redsync.WithTimeoutFactor(tunedTimeoutFactor))
+	case LongDelays:
+		options = append(options, redsync.WithFailFast(true), redsync.WithTimeoutFactor(tunedTimeoutFactor), redsync.WithRetryDelayFunc(longDelay))
 	case Restoring:
 		options = append(options, redsync.WithSetNXOnExtend())
 	}
