@@ -147,7 +147,7 @@ const threeServersNote = "The servers share the clients' cores. In the last two 
 
 // failedServer shows the turns on three servers, of which one is dead or hangs.
 func failedServer(r report.Results) string {
-	rows := [][]string{{"", "redlatch", "redlatch / its healthy rate", "redsync", shortName(failFast)}}
+	rows := [][]string{{"", "redlatch", "redlatch / its healthy rate", "redsync", shortName(failFast), string(peer.Tuned), string(peer.LongDelays)}}
 	for _, l := range loops {
 		for _, h := range healths {
 			d := l.duel(h)
@@ -158,15 +158,24 @@ func failedServer(r report.Results) string {
 			if h != healthy {
 				share = report.Ratio(r.Median(key(l.share(h), ours)))
 			}
-			rows = append(rows, []string{d.what, d.median(r, ours), share, d.median(r, redsync), d.median(r, failFast)})
+			row := []string{d.what, d.median(r, ours), share}
+			for _, rival := range []peer.Peer{redsync, failFast, tuned, longDelays} {
+				row = append(row, d.median(r, rival))
+			}
+			rows = append(rows, row)
 		}
 	}
-	return report.Paragraphs("### One of three servers fails", report.Table(rows), failedServerNote)
+	return report.Paragraphs("### One of three servers fails", report.Table(rows), failedServerNote, tunedNote)
 }
 
 const failedServerNote = "The table counts turns under one lock, 1 ms away. A dead server refuses connections, and a hung server never answers.\n" +
 	"For single tries, 8 processes use `WithNoWait` or redsync's `TryLock`, and hold the lock for 10 ms. The turns of\n" +
 	"one second count, from a second after the failure. A rate of 0 means that no turn ended in that second."
+
+const tunedNote = "Tuned redsync has `WithFailFast(true)` and `WithTimeoutFactor(0.0025)`, which is 20 ms, and its go-redis client has\n" +
+	"`ContextTimeoutEnabled`. With long delays, it also retries after 250 to 1,250 ms, so its waiters sleep five times as long.\n" +
+	"The README shows the best of these four settings for each load. Other settings or clients may be faster. Redlatch and its\n" +
+	"client keep their defaults."
 
 const method = "Most figures are medians of five runs. The [full method](../../integration/lab/bench/method.md) has the settings."
 

@@ -156,21 +156,35 @@ func TestPageShowsAFailedServer(t *testing.T) {
 	for _, l := range loops {
 		l.record(b, map[health]samples{
 			healthy: {ours: {200}, redsync: {190}, failFast: {195}},
-			dead:    {ours: {190}, redsync: {5}, failFast: {180}},
-			hung:    {ours: {150}, redsync: {0}, failFast: {170}},
+			dead:    {ours: {190}, redsync: {5}, failFast: {180}, tuned: {170}, longDelays: {160}},
+			hung:    {ours: {150}, redsync: {0}, failFast: {170}, tuned: {140}, longDelays: {130}},
 		})
 	}
 	p := page(record{Results: b.results})
 	got := p.Findings() + report.Table(p.Data)
 	for _, want := range []string{
-		"| free lock, three healthy servers | 200/s |  | 190/s | 195/s |",
-		"| hot lock, one dead server | 190/s | 0.95 | 5/s | 180/s |",
-		"| single tries, one hung server | 150/s | 0.75 | 0/s | 170/s |",
+		"| free lock, three healthy servers | 200/s |  | 190/s | 195/s | not measured | not measured |",
+		"| hot lock, one dead server | 190/s | 0.95 | 5/s | 180/s | 170/s | 160/s |",
+		"| single tries, one hung server | 150/s | 0.75 | 0/s | 170/s | 140/s | 130/s |",
 		"| hot lock, one hung server | 1 | 0 | 150/s (redlatch) against 170/s (redsync with `WithFailFast`) |",
 		"| hot lock, one hung server / three healthy servers | redlatch on go-redis |  | ratio | 1 | 0.75 |",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the page lacks %q:\n%s", want, got)
+		}
+	}
+}
+
+func TestReadmeShowsTheBestSettingBesideAHungServer(t *testing.T) {
+	for _, winner := range []peer.Peer{redsync, failFast, tuned, longDelays} {
+		b := &bench{results: make(report.Results)}
+		b.record(freeLoop.duel(hung).figure, samples{ours: {340}, redsync: {0}, failFast: {350}, tuned: {330}, longDelays: {320}})
+		hot := samples{ours: {210}, redsync: {1}, failFast: {2}, tuned: {3}, longDelays: {4}}
+		hot[winner] = []float64{270}
+		b.record(hotLoop.duel(hung).figure, hot)
+		got := hungRow(b.results)
+		if got.Redlatch != "340/s free, 210/s contended" || got.Redsync != "350/s free, 270/s contended" || !slices.Contains(readmeRows(b.results), got) {
+			t.Errorf("%s: got %v, want 340 and 210 against 350 and 270 in the README", winner, got)
 		}
 	}
 }

@@ -38,11 +38,15 @@ type loop struct {
 
 var (
 	healths = []health{healthy, dead, hung}
-	loops   = []loop{
-		{title: "free lock", processes: 1, cause: preparesRenewal},
-		{title: "hot lock", processes: hotLockProcesses, hold: hotLockHold},
-		{title: "single tries", processes: hotLockProcesses, hold: 10 * time.Millisecond, noWait: true, maxPause: 40 * time.Millisecond},
-	}
+
+	freeLoop  = loop{title: "free lock", processes: 1, cause: preparesRenewal}
+	hotLoop   = loop{title: "hot lock", processes: hotLockProcesses, hold: hotLockHold}
+	triesLoop = loop{title: "single tries", processes: hotLockProcesses, hold: 10 * time.Millisecond, noWait: true, maxPause: 40 * time.Millisecond}
+	loops     = []loop{freeLoop, hotLoop, triesLoop}
+
+	// The settings of redsync for a failed server. Without ContextTimeoutEnabled, their timeout would not end a read.
+	tuned      = peer.Tuned.On(peer.Deadlines)
+	longDelays = peer.LongDelays.On(peer.Deadlines)
 )
 
 // failed measures how much of its rate a lock keeps when one of three servers dies or hangs.
@@ -118,7 +122,11 @@ func (l loop) record(b *bench, rates map[health]samples) {
 // duel compares the libraries while the last server is in the state h.
 func (l loop) duel(h health) duel {
 	what := l.title + ", " + string(h)
-	return duel{what: what, figure: what, ours: ours, peers: []peer.Peer{redsync, failFast}, better: higher, unit: perSecond, cause: l.cause}
+	rivals := []peer.Peer{redsync, failFast}
+	if h != healthy {
+		rivals = append(rivals, tuned, longDelays)
+	}
+	return duel{what: what, figure: what, ours: ours, peers: rivals, better: higher, unit: perSecond, cause: l.cause}
 }
 
 // share returns the name of the figure that divides the rate in the state h by the healthy rate of the same run.

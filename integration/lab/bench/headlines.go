@@ -15,6 +15,7 @@ func readmeRows(r report.Results) []report.Headline {
 	return []report.Headline{
 		absoluteRow(r, handoffHeadline, awayHandoffDuel, ours),
 		relativeRow("locks per second without contention, range over clients and options", freeSpeeds(r, peer.Default, peer.Guarded)),
+		hungRow(r),
 		absoluteRow(r, "added binary size", binaryDuel, ours),
 	}
 }
@@ -26,6 +27,16 @@ func guideRows(r report.Results) []report.Headline {
 		absoluteRow(r, handoffHeadline, awayHandoffDuel, dropIn),
 		absoluteRow(r, wait.what, wait, dropIn),
 		relativeRow("locks per second, 8 competing processes, server 1 ms away", medians(r, ratioKey(hotLockDuel.figure, dropIn, redsync))),
+	}
+}
+
+// hungRow shows a free and a hot lock beside a hung server. For each load, redsync has its best setting.
+func hungRow(r report.Results) report.Headline {
+	free, hot := freeLoop.duel(hung), hotLoop.duel(hung)
+	return report.Headline{
+		What:     "locks per second while one of three servers hangs, against tuned redsync",
+		Redlatch: free.median(r, ours) + " free, " + hot.median(r, ours) + " contended",
+		Redsync:  free.median(r, free.rival(r)) + " free, " + hot.median(r, hot.rival(r)) + " contended",
 	}
 }
 

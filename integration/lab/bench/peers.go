@@ -53,6 +53,9 @@ func openWarm(ctx context.Context, c peer.Config, peers []peer.Peer) (*process.P
 	p, err := openAll(ctx, c, peers)
 	for i := 0; i < len(peers) && err == nil; i++ {
 		_, err = process.Call[[]time.Duration](p, "Pairs", worker.Pairs{Peer: peers[i], Number: 1})
+		if c.NoWait { // a single try with a short timeout can fail while its connections open
+			err = nil
+		}
 	}
 	return p, err
 }
