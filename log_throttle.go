@@ -93,6 +93,7 @@ func (l *throttledLog) writeThrottled(ctx context.Context, e Event, t *throttle)
 }
 
 // A nodeLog writes the lines about one server. Its last line shows the server's state, after logEvery at the latest.
+// If the Locker is closed and early allows no line, a later event must bring the correction.
 type nodeLog struct {
 	eventLog
 

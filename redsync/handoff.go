@@ -9,7 +9,7 @@ import (
 )
 
 // A Lock waits for the Unlock that has served it for at most maxHandoffWait, and for at most the lock's remaining validity
-// divided by validityPerHandoffWait. That Unlock needs only the processor by then, unless its answer is late.
+// divided by validityPerHandoffWait. That Unlock is about to return by then, unless its answer or a hook is slow.
 const (
 	maxHandoffWait         = 50 * time.Millisecond
 	validityPerHandoffWait = 10
