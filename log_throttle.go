@@ -93,7 +93,8 @@ func (l *throttledLog) writeThrottled(ctx context.Context, e Event, t *throttle)
 }
 
 // A nodeLog writes the lines about one server. Its last line shows the server's state, after logEvery at the latest.
-// If the Locker is closed and early allows no line, a later event must bring the correction.
+// A closed Locker cannot delay a line, so the nodeLog writes that line early. It does so at most once within logEvery, and leaves
+// further corrections to later events.
 type nodeLog struct {
 	eventLog
 

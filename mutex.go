@@ -224,7 +224,7 @@ func (m *Mutex) stopWorkAndRelease(ctx context.Context, l *acquisition, ending l
 		}
 	}
 	failure := m.locker.line.ReleaseAndWakeNext(ctx, &m.engine, l.HeldLock, ending)
-	if ctx.Err() != nil { // the program is probably about to exit, unless it has the next holder
+	if ctx.Err() != nil { // the program is probably about to exit, unless one of its goroutines holds the lock by now
 		scope.WaitForCleanupUntil(ctx, m.engine.Served())
 	}
 	return m.errorOf(failure)

@@ -8,17 +8,17 @@ import (
 	"github.com/redlatch/redlatch/internal/dropin"
 )
 
-// A Lock waits for the Unlock that has served it for at most maxHandoffWait, and for at most the lock's remaining validity
-// divided by validityPerHandoffWait. That Unlock is about to return by then, unless its answer or a hook is slow.
+// Two limits end the wait of a Lock for the previous Unlock. They matter only if a server's answer or a hook is slow.
 const (
 	maxHandoffWait         = 50 * time.Millisecond
-	validityPerHandoffWait = 10
+	validityPerHandoffWait = 10 // the wait uses at most a tenth of the remaining validity
 )
 
 // handoffs lets an Unlock return before the Lock that it has served, within one Redsync.
 //
 // A client of the original redsync sleeps between its tries, so it hardly ever overtakes Unlock. Programs rely on that: they
-// keep their mutexes in a map by name, and delete the entry after Unlock. That would delete the entry of the next holder.
+// keep their mutexes in a map by name, and delete the entry after Unlock. If Lock returned first, they would delete the next
+// holder's entry.
 type handoffs struct {
 	mu      sync.Mutex
 	unlocks map[string]unlockCall // by the lock's key; guarded by mu
@@ -60,8 +60,8 @@ func (m *Mutex) awaitUnlock(ctx context.Context) error {
 	return ErrFailed
 }
 
-// beginUnlock records that m is about to release its lock. The caller must call endUnlock. Only the first Unlock of a lock
-// can serve a Lock, so a deferred second one must not take its place.
+// beginUnlock records that m is about to release its lock. The caller must call endUnlock. A repeated Unlock, such as
+// a deferred one, serves no Lock, and is not recorded.
 func (h *handoffs) beginUnlock(m *Mutex) {
 	hasLock := m.Value() != ""
 	key := dropin.KeyOf(m.mutex)
@@ -89,7 +89,7 @@ func (h *handoffs) endUnlock(m *Mutex) {
 	}
 }
 
-// remove forgets the Unlock for a key, and ends the wait for it. The caller holds mu.
+// remove forgets the Unlock for a key, and wakes the Lock that waits for that call. The caller holds mu.
 func (h *handoffs) remove(key string) {
 	if returned := h.unlocks[key].returned; returned != nil {
 		close(returned)
@@ -106,7 +106,7 @@ func (h *handoffs) acquired(m *Mutex) <-chan struct{} {
 	m.unlocked = false
 
 	call, found := h.unlocks[key]
-	if !found || call.returned != nil { // in the second case, it has served an earlier Lock
+	if !found || call.returned != nil { // an Unlock delays only one Lock
 		return nil
 	}
 	if call.served == nil {

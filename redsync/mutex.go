@@ -67,7 +67,8 @@ func (m *Mutex) Lock() error { return m.LockContext(context.Background()) }
 // returns. A nil ctx means context.Background.
 //
 // If a Mutex of the same [Redsync] has just released the lock, LockContext waits for that Unlock to return, but for at most
-// 50 ms. That includes the hooks of that Unlock. The statements after it still run concurrently with the new holder.
+// 50 ms. A slow hook of that Unlock therefore delays LockContext. The code that follows Unlock still runs concurrently with
+// the new holder.
 //
 // LockContext returns one of these errors:
 //

@@ -130,8 +130,8 @@ func (s *Terms) outwaitsValidity() bool { return s.Redsync.OutwaitsValidity }
 // FailsFast reports whether the user prefers a prompt return to a release on every node.
 func (s *Terms) FailsFast() bool { return s.Redsync.FailFast }
 
-// Served returns a channel that is closed when a goroutine holds the lock, and waits for the current release to return. Only
-// the drop-in has such goroutines. For other locks, the result is nil.
+// Served returns a channel that is closed when the next holder begins to wait for the current release to return. Only the
+// drop-in's Lock waits like that. For other locks, the result is nil.
 func (k *Lock) Served() <-chan struct{} {
 	if k.Redsync.Served == nil {
 		return nil

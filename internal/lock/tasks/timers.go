@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Timers runs functions after a delay, or when it is closed, whichever comes first. A waiting function needs no goroutine.
+// Timers runs functions after a delay. Close ends all delays early. A waiting function needs no goroutine.
 // The zero value is ready to use. Timers is safe for concurrent use.
 type Timers struct {
 	functions Group // those that have not returned yet
