@@ -4,8 +4,8 @@ go 1.25.0
 
 require (
 	github.com/go-redis/redis v6.15.9+incompatible
-	github.com/redlatch/redlatch v0.0.0-20270105023051-ff79bba5b66f
-	github.com/redlatch/redlatch/redsync v0.0.0-20270105023051-ff79bba5b66f
+	github.com/redlatch/redlatch v0.0.0-20270105035253-834533330681
+	github.com/redlatch/redlatch/redsync v0.0.0-20270105035253-834533330681
 )
 
 require (
