@@ -134,7 +134,7 @@ func (f *listFlags) run(cmd *cobra.Command, prefix string) error {
 		return err
 	}
 	if !f.values && slices.ContainsFunc(rows, status.Row.Unnamed) {
-		fmt.Fprintln(errOut, "A key with an unknown holder is a lock without an owner, a lock of another program or an older release, or other data. --values or redlatch status NAME shows its value.")
+		fmt.Fprintln(errOut, "A key with an unknown holder is a lock without an owner, a lock of another program, or other data. --values or redlatch status NAME shows its value.")
 	}
 	return nil
 }

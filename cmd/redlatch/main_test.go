@@ -99,7 +99,7 @@ func TestUsage(t *testing.T) {
 }
 
 // The commands that change locks reject the same lock names as the library. These commands check the name before they
-// connect to a server. TestReservedNames covers the exceptions.
+// connect to a server. Only break makes an exception: see allowReservedName.
 func TestInvalidNames(t *testing.T) {
 	names := []string{"night", "night{", "}", "{user}:night", "{redlatch}:guard", strings.Repeat("n", 1025)}
 	for _, name := range names {

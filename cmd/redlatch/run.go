@@ -103,7 +103,6 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	config.Err = cmd.ErrOrStderr()
-	warnOfReservedName(config.Err, config.Name)
 	for _, warning := range f.ignoredSettings() {
 		f.warn(warning)
 	}
@@ -172,7 +171,6 @@ func (f *runFlags) config(name string, arguments []string) (hold.Config, error) 
 		Name: name, Permits: f.permits, Command: command, Environment: withoutPasswords(os.Environ()), Wait: wait, Expiry: time.Duration(f.expiry), Grace: time.Duration(f.grace),
 		Options: []redlatch.Option{
 			redlatch.WithMinHold(time.Duration(f.minHold)), redlatch.WithRestartGuard(time.Duration(f.guard)),
-			allowReservedName,
 		},
 		MaxHold: time.Duration(f.maxHold), StartDelay: time.Duration(f.delay), NoFence: f.noFence || f.shared, Shared: f.shared,
 		Watchdog: helper(self, watchdogName),

@@ -12,8 +12,8 @@ import (
 // randomValue matches the values of redsync, and those of redlatch without an owner.
 var randomValue = regexp.MustCompile(`^[A-Za-z0-9+/]{22}[A-Za-z0-9+/=]=(/retained)?$`)
 
-// Describe names the holder of a lock with the given value, as [owner.Describe] does. It also names a holder that runs
-// the command of release 0.1.0. A hand-written value usually names its holder in some way, so Describe shows that value.
+// Describe names the holder of a lock with the given value, as [owner.Describe] does. It also reads the values that the
+// command of release 0.1.0 has stored. A hand-written value usually names its holder in some way, so Describe shows that value.
 func Describe(value string) string {
 	switch {
 	case len(value) <= display.Limit && owner.OldValue().MatchString(value):

@@ -30,7 +30,6 @@ func (l Lock) ForJSON() Lock {
 	for i, w := range l.Queue {
 		l.Queue[i].Owner = display.Cut(w.Owner)
 	}
-	l.Line = l.Queue
 	return l
 }
 
