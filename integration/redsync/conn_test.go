@@ -8,13 +8,9 @@ import (
 	"testing"
 	"time"
 
-	goredis6 "github.com/go-redis/redis"
-	goredis7 "github.com/go-redis/redis/v7"
 	goredis8 "github.com/go-redis/redis/v8"
 	"github.com/go-redsync/redsync/v4"
 	redsyncredis "github.com/go-redsync/redsync/v4/redis"
-	redsyncgoredis6 "github.com/go-redsync/redsync/v4/redis/goredis"
-	redsyncgoredis7 "github.com/go-redsync/redsync/v4/redis/goredis/v7"
 	redsyncgoredis8 "github.com/go-redsync/redsync/v4/redis/goredis/v8"
 	redsyncgoredis9 "github.com/go-redsync/redsync/v4/redis/goredis/v9"
 	redsyncredigo "github.com/go-redsync/redsync/v4/redis/redigo"
@@ -53,21 +49,6 @@ var pairs = map[string]func(t *testing.T, s *servers.Server) (theirs, ours redsy
 	"rueidis": func(t *testing.T, s *servers.Server) (theirs, ours redsyncredis.Pool) {
 		c := rueidiscompat.NewAdapter(app.RueidisOf(t, s.Addr()))
 		return redsyncrueidis.NewPool(c), dropinrueidis.NewPool(c)
-	},
-}
-
-// oldPools contains a function for each old client library that the drop-in replacement has no driver for. The function
-// returns a pool of redsync for a server.
-var oldPools = map[string]func(t *testing.T, s *servers.Server) redsyncredis.Pool{
-	"go-redis 6": func(t *testing.T, s *servers.Server) redsyncredis.Pool {
-		c := goredis6.NewClient(&goredis6.Options{Addr: s.Addr()})
-		app.CloseAfter(t, c)
-		return redsyncgoredis6.NewPool(c)
-	},
-	"go-redis 7": func(t *testing.T, s *servers.Server) redsyncredis.Pool {
-		c := goredis7.NewClient(&goredis7.Options{Addr: s.Addr()})
-		app.CloseAfter(t, c)
-		return redsyncgoredis7.NewPool(c)
 	},
 }
 

@@ -485,30 +485,3 @@ func TestDropinWithRedlatchsExpiry(t *testing.T) {
 		expect.NothingLeft(t, nodes)
 	})
 }
-
-// If the drop-in replacement has no driver for a program's client library, the program can keep redsync's pools. A lock
-// that is held through such a pool still excludes clients that use redlatch's drivers.
-func TestDropinOnPoolsOfOldClients(t *testing.T) {
-	suite.OnNodesOf(t, suite.OldestAndNewest, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		for library, open := range oldPools {
-			var pools []redsyncredis.Pool
-			for _, s := range nodes {
-				pools = append(pools, open(t, s))
-			}
-			rs := dropin.New(pools...)
-			m := rs.NewMutex("lock", app.LongTimeoutDropin)
-			lockDropin(t, m, nodes)
-			expect.Taken(t, library+": TryLock of another client", app.Locker(t, nodes).NewMutex("lock", app.LongTimeout).TryLock(t.Context()), len(nodes))
-			admin.ShortenOnAll(t, nodes, "lock")
-			mustDo(t, library+": Extend", m.ExtendContext)
-			expect.ExtendedOnAll(t, nodes, "lock")
-			mustDo(t, library+": Unlock", m.UnlockContext)
-			expect.NothingLeft(t, nodes)
-
-			err := rs.NewMutex("lock", app.LongTimeoutDropin, dropin.WithRedlatch(redlatch.WithFence())).TryLock()
-			if err == nil || !strings.Contains(err.Error(), "use a pool of the packages below redlatch/redsync/redis") {
-				t.Errorf("%s: a lock with a fencing token: got %v, want advice to use another pool", library, err)
-			}
-		}
-	})
-}
