@@ -123,7 +123,7 @@ func reloader(client any) func(context.Context) {
 	switch c := client.(type) {
 	case interface{ ReloadState(context.Context) }:
 		return c.ReloadState
-	case interface{ ReloadState() error }: // before go-redis v8
+	case interface{ ReloadState() error }: // go-redis 6 and 7, in a pool of the original redsync
 		return func(context.Context) { c.ReloadState() }
 	}
 	return nil

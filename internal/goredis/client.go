@@ -14,8 +14,7 @@ type Client struct {
 	Idle func() int // returns the number of idle connections
 
 	// Command returns a command with the given arguments, and a function that sends the command and returns the reply.
-	// The command uses the slice args itself, not a copy. If this version of go-redis supports cancellation, the send
-	// function returns when ctx is done.
+	// The command uses the slice args itself, not a copy.
 	Command Prepare
 
 	// Direct means that Command passes the arguments of a SET NX or a script straight to go-redis, which writes them once
@@ -50,7 +49,7 @@ type Client struct {
 	Connections  int  // see [pool.Limited]
 
 	// Dial opens a connection to the only server, and closes it again. Connected reports whether the client has a
-	// connection. Either may be nil.
+	// connection. Dial may be nil.
 	Dial      func(ctx context.Context) error
 	Connected func() bool
 
@@ -61,8 +60,7 @@ type Client struct {
 // Prepare is the type of [Client.Command].
 type Prepare func(ctx context.Context, args []any) (cmd Command, send func() (any, error))
 
-// Subscribe opens a connection and requests a subscription to the channel. If this version of go-redis supports
-// cancellation, Subscribe returns when ctx is done.
+// Subscribe opens a connection and requests a subscription to the channel.
 type Subscribe func(ctx context.Context, channel string) (driver.PubSubConn, error)
 
 // A Command is a *redis.Cmd. Err returns the error of the last attempt to send the command, or nil

@@ -16,7 +16,7 @@ var _ pool.Sharded = (*commander)(nil)
 func (c *commander) Shards(ctx context.Context, timeout time.Duration) ([]pool.Commander, error) {
 	switch {
 	case c.client.Shards == nil && c.client.Cluster:
-		return nil, fmt.Errorf("%w: this driver cannot name the masters of a Redis Cluster: use the current driver for go-redis v9", pool.ErrUnsupported)
+		return nil, fmt.Errorf("%w: the masters of a Redis Cluster are unknown behind a wrapper of several clients: use the cluster client itself", pool.ErrUnsupported)
 	case c.client.Shards == nil:
 		return nil, nil
 	}

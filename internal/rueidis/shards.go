@@ -21,7 +21,7 @@ var _ pool.Sharded = (*commander)(nil)
 func (c *commander) Shards(ctx context.Context, timeout time.Duration) ([]pool.Commander, error) {
 	switch {
 	case c.client.Servers == nil && c.client.Cluster:
-		return nil, fmt.Errorf("%w: this driver cannot name the masters of a Redis Cluster: use the current driver, and a client that no wrapper hides", pool.ErrUnsupported)
+		return nil, fmt.Errorf("%w: this driver cannot name the masters of a Redis Cluster: use a client that no wrapper hides", pool.ErrUnsupported)
 	case c.client.Servers == nil:
 		return nil, nil
 	}

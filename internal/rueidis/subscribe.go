@@ -14,8 +14,7 @@ import (
 
 // Dedicate reserves a connection of the client for subscriptions. The client calls the given function for each message
 // and for each change of a subscription. These calls are made in order, by the goroutine that reads the connection.
-// Dedicate returns false if the client cannot subscribe.
-type Dedicate func(event func(kind, payload string)) (Dedicated, bool)
+type Dedicate func(event func(kind, payload string)) Dedicated
 
 // Dedicated is a connection that [Dedicate] has returned.
 type Dedicated struct {
@@ -38,7 +37,7 @@ func (c *commander) Subscribe(ctx context.Context, channel string, subscribed fu
 	if !c.clusterNode {
 		keepopen.While(ctx, c.isOpen)
 	}
-	open := func() (driver.PubSubConn, error) { return c.open(channel) }
+	open := func() (driver.PubSubConn, error) { return c.open(channel), nil }
 	explained := func(err error) error { return c.explain(false, err) }
 	return driver.Subscribe(ctx, open, explained, subscribed, message)
 }
@@ -47,20 +46,16 @@ func (c *commander) Subscribe(ctx context.Context, channel string, subscribed fu
 // the subscription of a client that hides its state lasts for the whole idle timeout.
 func (c *commander) isOpen() bool { return !driver.Stopped(c.client.Own) }
 
-func (c *commander) open(channel string) (driver.PubSubConn, error) {
+func (c *commander) open(channel string) *pubSubConn {
 	conn := &pubSubConn{events: make(chan event), failed: make(chan error, 1), closed: make(chan struct{}), done: make(chan struct{})}
-	var ok bool
-	conn.conn, ok = c.client.Dedicate(func(kind, payload string) { conn.deliver(event{kind: kind, payload: payload}) })
-	if !ok {
-		return nil, pool.ErrNoNotifications
-	}
+	conn.conn = c.client.Dedicate(func(kind, payload string) { conn.deliver(event{kind: kind, payload: payload}) })
 	go func() {
 		defer close(conn.done)
 		if err := c.subscribe(conn.conn, channel); err != nil {
 			conn.failed <- err
 		}
 	}()
-	return conn, nil
+	return conn
 }
 
 var errReplica = fmt.Errorf("%w: the server is a replica", pool.ErrNoNotifications)

@@ -156,7 +156,7 @@ func doDedicated(ctx context.Context, bare valkey.Client, command valkey.Complet
 }
 
 func dedicate(bare valkey.Client) common.Dedicate {
-	return func(event func(kind, payload string)) (common.Dedicated, bool) {
+	return func(event func(kind, payload string)) common.Dedicated {
 		d, _ := bare.Dedicate()
 		broken := d.SetPubSubHooks(valkey.PubSubHooks{
 			OnMessage:      func(m valkey.PubSubMessage) { event("message", m.Message) },
@@ -170,6 +170,6 @@ func dedicate(bare valkey.Client) common.Dedicate {
 			Role:   func() (any, error) { return d.Do(context.Background(), d.B().Role().Build()).ToAny() },
 			Broken: broken,
 			Close:  d.Close,
-		}, true
+		}
 	}
 }

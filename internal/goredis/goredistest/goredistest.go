@@ -1,4 +1,4 @@
-// Package goredistest contains tests that the drivers for all versions of go-redis share.
+// Package goredistest contains tests that the drivers for go-redis 8 and 9 share.
 package goredistest
 
 import (
