@@ -26,7 +26,7 @@ func TestMixedFleetOnThreeServers(t *testing.T) {
 			s.delayLast(10 * time.Millisecond)
 			var fleet []*process
 			for range 3 {
-				fleet = append(fleet, kind.start(s, releases[len(releases)-1]), kind.start(s, today))
+				fleet = append(fleet, kind.start(s, release), kind.start(s, today))
 			}
 			s.takeTurns(fleet)
 		})

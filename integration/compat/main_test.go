@@ -22,7 +22,8 @@ const (
 
 var (
 	today    version         // the working tree
-	releases []version       // the lines of .ci/releases
+	release  version         // the last release
+	formats  []version       // the sources of formatCommits
 	programs string          // a temporary directory for the programs that the tests build
 	engine   *servers.Engine // nil without Docker or the image
 )
@@ -39,8 +40,8 @@ func run(m *testing.M) (err error) {
 	if os.Getenv(guardVariable) != "" {
 		return servers.KeepGuard(os.Args[1])
 	}
-	if today, releases, err = findVersions(); errors.Is(err, history.ErrMissing) {
-		return leaveOut("all comparisons with earlier releases", err)
+	if err = findVersions(); errors.Is(err, history.ErrMissing) {
+		return leaveOut("all comparisons with earlier commits", err)
 	} else if err != nil {
 		return err
 	}

@@ -58,8 +58,8 @@ func withoutIdentities(value, host string) string {
 	// A random part can contain a short host name and a slash, so an owner must not follow a character of base64.
 	const boundary = `(^|[^A-Za-z0-9+/])`
 	for _, part := range []struct{ pattern, placeholder string }{
-		// The owner is any text for a release. The command adds a word or a time to it, and keeps the process ID last.
-		{boundary + `(redlatch break on )?` + regexp.QuoteMeta(host) + `/\d+(/since=[^/]+/\d+)?`, "$1<host>/<pid>"},
+		// The owner is any text for the release. The command adds a word, a delay or a time to it, and keeps the process ID last.
+		{boundary + `(redlatch break on )?` + regexp.QuoteMeta(host) + `/\d+(/\w+=[^/]+/\d+)*`, "$1<host>/<pid>"},
 		{`[A-Za-z0-9+/]{23}=`, "<random>"},
 		{`\b[A-Z2-7]{26}\b`, "<inbox>"},
 		{`\b[a-z2-7]{12}\b`, "<node>"},

@@ -76,6 +76,20 @@ func (s *site) hold(v version) *process {
 	return p
 }
 
+// holdInWorker starts a process that holds the lock with the default value of the library.
+func (s *site) holdInWorker(v version) {
+	p := s.worker(v)
+	p.send("lock")
+	p.receive()
+}
+
+// holdAsReaders starts two processes that hold the lock as readers.
+func (s *site) holdAsReaders(v version) {
+	for range 2 {
+		s.redlatch(v, "run --shared --expiry 300 job -c echo; cat").receive()
+	}
+}
+
 // holdPermits starts two processes that hold both permits of the lock.
 func (s *site) holdPermits(v version) {
 	for range 2 {
@@ -92,7 +106,7 @@ func (s *site) enqueue(v version) {
 	})
 }
 
-// queue returns the members of the lock's wait queue, whose key depends on the version.
+// queue returns the members of the lock's wait queues, including that for permits.
 func (s *site) queue(node *servers.Server) (members []string) {
 	for _, key := range s.list(node, "KEYS", "*job*") {
 		if key != readersKey && s.text(node, "TYPE", key) == "zset" {

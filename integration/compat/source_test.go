@@ -7,26 +7,20 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
-	"io/fs"
-	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 )
 
-// exportedTypes returns the types of v that other projects can name, by import path and name. It reads the source, which
+// exportedTypes returns the types of the promised packages of v, by import path and name. It reads the source, which
 // is much faster than compiling. The importer provides the standard library, and the types of other projects are invalid.
 func exportedTypes(t *testing.T, v version, standard types.Importer) map[string]types.Type {
 	t.Helper()
 	source := &sourceTree{v.dir, standard, token.NewFileSet(), make(map[string]*types.Package)}
 	exported := make(map[string]types.Type)
-	for _, dir := range publicDirectories(t, v) {
+	for _, dir := range v.promisedPackages(t) {
 		pkg, err := source.Import(path.Join(rootModule, dir))
-		if errors.As(err, new(*build.NoGoError)) {
-			continue
-		}
 		must(t, err)
 		for _, name := range pkg.Scope().Names() {
 			if declared, ok := pkg.Scope().Lookup(name).(*types.TypeName); ok && declared.Exported() {
@@ -38,23 +32,6 @@ func exportedTypes(t *testing.T, v version, standard types.Importer) map[string]
 		t.Fatalf("found no exported types in %s", v.dir)
 	}
 	return exported
-}
-
-// publicDirectories returns the directories of v whose packages other projects can import.
-func publicDirectories(t *testing.T, v version) (dirs []string) {
-	t.Helper()
-	private := []string{".git", "bin", "internal", "testdata"}
-	must(t, fs.WalkDir(os.DirFS(v.dir), ".", func(dir string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil || !entry.IsDir():
-			return err
-		case slices.Contains(private, entry.Name()), slices.Contains(notImported, dir):
-			return fs.SkipDir
-		}
-		dirs = append(dirs, dir)
-		return nil
-	}))
-	return dirs
 }
 
 // A sourceTree imports the declarations of one version's packages.

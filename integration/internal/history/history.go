@@ -1,4 +1,4 @@
-// Package history provides the sources of earlier commits, for the comparisons with releases.
+// Package history provides the sources of earlier commits, for the comparisons with the last release and with stored data.
 package history
 
 import (
@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// A Release is a line of .ci/releases.
+// A Release is a published commit.
 type Release struct{ Version, Commit string }
 
 // ErrMissing is matched by the error of [Unpack] if git cannot provide the commit.
@@ -21,23 +21,21 @@ var ErrMissing = errors.New("the git history is missing")
 
 var releaseLine = regexp.MustCompile(`^(\S+)\s+([0-9a-f]{40})$`)
 
-// Releases returns at least one release of a repository, the oldest one first. It does not need git.
-func Releases(repository string) (listed []Release, err error) {
-	list, err := os.ReadFile(filepath.Join(repository, ".ci/releases"))
+// LastRelease returns the release in the file .ci/releases of a repository. It does not need git.
+func LastRelease(repository string) (Release, error) {
+	text, err := os.ReadFile(filepath.Join(repository, ".ci/releases"))
 	if err != nil {
-		return nil, err
+		return Release{}, err
 	}
-	for _, line := range Entries(string(list)) {
-		words := releaseLine.FindStringSubmatch(line)
-		if words == nil {
-			return nil, fmt.Errorf("invalid line %q in .ci/releases: use VERSION FULL-COMMIT", line)
-		}
-		listed = append(listed, Release{words[1], words[2]})
+	lines := Entries(string(text))
+	if len(lines) != 1 {
+		return Release{}, fmt.Errorf(".ci/releases has %d entries: name only the last release", len(lines))
 	}
-	if len(listed) == 0 {
-		return nil, errors.New(".ci/releases lists no release")
+	words := releaseLine.FindStringSubmatch(lines[0])
+	if words == nil {
+		return Release{}, fmt.Errorf("invalid line %q in .ci/releases: use VERSION FULL-COMMIT", lines[0])
 	}
-	return listed, nil
+	return Release{words[1], words[2]}, nil
 }
 
 // Entries returns the lines of a list, without comments and empty lines.

@@ -50,6 +50,11 @@ func aimedScenarios() []string {
 		"busy=400ms load=0.5 hold=300ms names=one",                    // reservations expire before a busy server answers
 		"api=Do expiry=1s rtt=80ms load=0.5 processes=4 requests=600", // probes cost commands only while the pool grows
 
+		// No fixed seed combines generated values with these faults.
+		"expiry=1s values=worker stall=3.5s ctx=cancellation stops=yes hold=300ms names=per-worker workers=8",
+		"expiry=2s values=worker rtt=80ms busy=400ms client=rueidis ctx=deadline names=four workers=3 processes=2",
+		"expiry=2s values=request servers=3 down=dies restart=with-data drop=connections keepalive=joined hold=1h names=four processes=4",
+
 		// No client books with this expiry, so only the shortcut within a Locker saves a round trip.
 		"names=one workers=8 rtt=2ms hold=1ms pause=1ms expiry=1m lasts=1s",
 	}

@@ -31,7 +31,7 @@ func TestGrid(t *testing.T) {
 	ours := newSide(inChildren(t, workingTree))
 	search := fingerprint(t, ".")
 	var summaries []string
-	for _, std := range standards(t, 2) {
+	for _, std := range standards(t) {
 		fmt.Printf("\nplaying %d cells against %v\n", len(cells), std)
 		j := newGridJudge(t, std, ours)
 		cache := filepath.Join(filepath.Dir(os.Args[0]), std.revision+".json")

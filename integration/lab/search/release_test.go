@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -22,25 +21,17 @@ import (
 
 const repository = "../../.."
 
-var releases = sync.OnceValue(func() []history.Release {
-	all, err := history.Releases(repository)
+var release = sync.OnceValue(func() history.Release {
+	last, err := history.LastRelease(repository)
 	if err != nil {
 		panic(err)
 	}
-	return all
+	return last
 })
 
-// lastVersions returns the versions of the last n releases, the newest one first.
-func lastVersions(n int) (versions []string) {
-	for _, r := range slices.Backward(releases()) {
-		versions = append(versions, r.Version)
-	}
-	return versions[:n]
-}
-
-// standards returns the standards of -judges, or else redsync and the last n releases. It builds their programs.
-func standards(t *testing.T, n int) (all []*standard) {
-	for name := range strings.SplitSeq(cmp.Or(*judges, "redsync,"+strings.Join(lastVersions(n), ",")), ",") {
+// standards returns the standards of -judges, or else redsync and the last release. It builds their programs.
+func standards(t *testing.T) (all []*standard) {
+	for name := range strings.SplitSeq(cmp.Or(*judges, "redsync,"+release().Version), ",") {
 		std := newStandard(name)
 		if !std.isRedsync() {
 			std.prepare(t)
@@ -54,7 +45,7 @@ func standards(t *testing.T, n int) (all []*standard) {
 func (std *standard) prepare(t *testing.T) {
 	dir, err := history.Unpack(repository, std.revision)
 	if errors.Is(err, history.ErrMissing) {
-		t.Fatalf("cannot find the judge %q: use JUDGES=redsync, or a full clone and a version of .ci/releases or a commit", std.name)
+		t.Fatalf("cannot find the judge %q: use JUDGES=redsync, or a full clone and the version in .ci/releases or a commit", std.name)
 	}
 	must(t, err)
 	std.revision = filepath.Base(dir)
@@ -77,7 +68,7 @@ func build(t *testing.T, sources string) (program string, err error) {
 	cmd := exec.Command("go", "test", "-c", "-vet=off", "-mod=mod", "-modfile", program+".mod", "-o", program)
 	cmd.Env = append(cmd.Environ(), "GOWORK=off")
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("the search does not compile with the judge: use 0.3.0 or later (%w)\n%s", err, out)
+		return "", fmt.Errorf("the search does not compile with the judge: use a later commit (%w)\n%s", err, out)
 	}
 	return program, nil
 }

@@ -24,7 +24,7 @@ var (
 	period  = flag.Duration("for", 0, "without -seeds: begin further seeds for this time")
 	fixed   = flag.Bool("fixed", false, "without -seeds and -for: search the fixed seeds")
 	from    = flag.Uint64("from", 0, "the first seed; 0 chooses a random one")
-	judges  = flag.String("judges", "", "redsync, versions or commits, separated by commas; by default, redsync and the last release, or two for the grid")
+	judges  = flag.String("judges", "", "redsync, the version of the last release or commits, separated by commas; by default, the first two")
 	aim     = flag.String("with", "", "set these knobs in the scenario of each seed, such as 'values=request'")
 	control = flag.Bool("control", false, "compare each judge with itself, which must give no finding")
 	excused = flag.Bool("excused", false, "also print the findings and the worse cells that do not fail the run")
@@ -60,7 +60,7 @@ func TestSearch(t *testing.T) {
 		examineHere(t)
 	case *shown != "":
 		s := mustParse(t, *shown+" "+*aim)
-		for _, std := range standards(t, 1) {
+		for _, std := range standards(t) {
 			show(t, newJudge(t, *from, std), s)
 		}
 	case *seeds > 0, *period > 0:
@@ -78,7 +78,7 @@ func TestSearch(t *testing.T) {
 func search(t *testing.T, open map[uint64]openFinding, aimed []string) {
 	mustParse(t, *aim)
 	var reports []*report
-	for _, std := range standards(t, 1) {
+	for _, std := range standards(t) {
 		reports = append(reports, newReport(os.Stdout, std))
 	}
 	fmt.Printf("searching from seed %d\n", *from)

@@ -32,7 +32,7 @@ func TestEachCellHasItsOwnNameAndScenario(t *testing.T) {
 
 func TestAcceptedLossesNameTheirCellsAndStatements(t *testing.T) {
 	for name, accepted := range acceptedLosses {
-		if name != "redsync" && !slices.Contains(lastVersions(2), name) {
+		if name != "redsync" && name != release().Version {
 			t.Errorf("%s is not a judge of the grid: delete its losses", name)
 		}
 		for _, a := range accepted {
@@ -146,7 +146,7 @@ func TestGridIgnoresNoise(t *testing.T) {
 }
 
 func TestGridFailsWithoutAnAcceptedLoss(t *testing.T) {
-	last, older := lastVersions(2)[0], lastVersions(2)[1]
+	last := release().Version
 	worseOutcome := failing(always(10))
 	worseCost := func(_ int, c *counts) { c.Commands = 100 }
 	for _, test := range []struct {
@@ -156,7 +156,7 @@ func TestGridFailsWithoutAnAcceptedLoss(t *testing.T) {
 		want     string
 	}{
 		{"redsync", worseOutcome, acceptedLoss{}, "1 in outcomes, 0 in time, 0 in cost; 1 fail"},
-		{older, worseOutcome, acceptedLoss{}, "WORSE   " + sampleCell},
+		{last, worseOutcome, acceptedLoss{}, "WORSE   " + sampleCell},
 		{"HEAD", worseOutcome, acceptedLoss{}, "make grid JUDGES=HEAD CELLS=" + sampleCell},
 		{last, worseOutcome, acceptedLoss{"/dead/", lockErrors, 10.5, ""}, "; 0 fail"},
 		{last, worseOutcome, acceptedLoss{"/dead/", lockErrors, 9.5, ""}, "; 1 fail"},
@@ -166,7 +166,7 @@ func TestGridFailsWithoutAnAcceptedLoss(t *testing.T) {
 		{last, worseOutcome, acceptedLoss{"/dead/", getErrors, 12, ""}, "UNUSED"},
 		{last, worseCost, acceptedLoss{}, "0 in outcomes, 0 in time, 1 in cost; 1 fail"},
 		{last, worseCost, acceptedLoss{"/dead/", allCommands, 110, ""}, "1 in cost; 0 fail"},
-		{older, worseCost, acceptedLoss{}, "1 in cost; 0 fail"},
+		{"HEAD", worseCost, acceptedLoss{}, "1 in cost; 0 fail"},
 		{"redsync", worseCost, acceptedLoss{}, "1 in cost; 0 fail"},
 	} {
 		j := &gridJudge{standard: newStandard(test.judge), theirs: sideOf(failing(always(0))), ours: sideOf(test.ours)}

@@ -10,7 +10,7 @@ import (
 // This file tests the comparison with a release. It needs no git history.
 
 func TestPricesAreNewerThanTheLastRelease(t *testing.T) {
-	last := lastVersions(1)[0]
+	last := release().Version
 	for version := range prices {
 		if version != last {
 			t.Errorf("%s is not the last release: delete its prices", version)
@@ -32,9 +32,9 @@ func isNarrow(p allowance) bool {
 	return p.ceiling.factor >= 1 && p.ceiling.factor <= 3 && !math.IsInf(p.ceiling.slack, 0)
 }
 
-func TestOnlyReleasesHavePrices(t *testing.T) {
+func TestOnlyTheLastReleaseHasPrices(t *testing.T) {
 	defer func(listed map[string][]allowance) { prices = listed }(prices)
-	last := releases()[len(releases())-1]
+	last := release()
 	prices = map[string][]allowance{last.Version: {{commands, "setnx", margin{factor: 2}, "a price"}}}
 	for name, want := range map[string]int{last.Version: 1, "v" + last.Version: 1, last.Commit: 0, "HEAD": 0, "fix-1.2": 0} {
 		if got := len(newStandard(name).allowances); got != want {

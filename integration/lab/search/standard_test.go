@@ -8,7 +8,7 @@ import (
 
 // A standard is the part of a [judge] that all seeds share: a library, and the rules for comparing with it.
 type standard struct {
-	name     string // "redsync", a version or a commit
+	name     string // "redsync", the version of the last release, or a commit
 	kind     standardKind
 	revision string // identifies the library
 	program  string // the search, compiled with the library
@@ -21,7 +21,6 @@ type standardKind int
 
 const (
 	commit standardKind = iota // has no allowances, because it has usually paid the prices already
-	olderRelease
 	lastRelease
 	original // redsync
 )
@@ -48,17 +47,11 @@ func newStandard(name string) *standard {
 			std.allowances = append(std.allowances, e.allowance)
 		}
 	}
-	for i, r := range releases() {
-		if r.Version != strings.TrimPrefix(name, "v") {
-			continue
-		}
-		std.name = r.Version
-		std.revision = r.Commit
-		std.allowances = prices[lastVersions(1)[0]]
-		std.kind = olderRelease
-		if i == len(releases())-1 {
-			std.kind = lastRelease
-		}
+	if last := release(); last.Version == strings.TrimPrefix(name, "v") {
+		std.name = last.Version
+		std.kind = lastRelease
+		std.revision = last.Commit
+		std.allowances = prices[last.Version]
 	}
 	if *control {
 		std.allowances = nil

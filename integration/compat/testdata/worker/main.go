@@ -1,5 +1,5 @@
-// Command worker uses the library on behalf of a test. The tests compile it with each release, so it can use only the
-// API that all releases share.
+// Command worker uses the library on behalf of a test. The tests compile it with the commit of each stored format, so
+// it can use only the API that all those commits share.
 //
 // It reads requests from its standard input, one a line:
 //
