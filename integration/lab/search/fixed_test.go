@@ -19,7 +19,7 @@ var openFindings = map[uint64]openFinding{
 	8:  openIn(probesStay, connections),
 	11: openIn("more commands with an expiry of 1 s on a distant and busy server", commands),
 	15: openIn(probesStay, connections),
-	16: openIn("more commands if callers leave after 100 ms on a busy server", commands),
+	16: openIn(callersLeave, commands),
 	19: openIn("a slower Lock of a free name if a leader is cut off in a stall", freeLockTime),
 	21: openIn("more open connections if callers leave after 100 ms on a distant server", connections),
 	31: openIn("more dials and open connections if callers leave after 100 ms in a stall", dials, connections),
@@ -32,11 +32,13 @@ var openFindings = map[uint64]openFinding{
 	76: openIn("Do reports a failed release if a stall outlasts the validity of a lock with an expiry of 1 s", failedUnlocks),
 	78: openIn("more failed GETs with rueidis in a failover", failedGets),
 	92: openIn(renewalsSaturate, lostLocks),
+	93: openIn(callersLeave, commands),
 }
 
 const (
 	probesStay       = "the connections of probes stay open after an outage"
 	probesDial       = "more dials if a leader with a short expiry is cut off"
+	callersLeave     = "more commands if callers leave after 100 ms on a busy server"
 	renewalsSaturate = "lost locks if renewals with an expiry of 1 s saturate two distant connections"
 )
 
