@@ -1,5 +1,5 @@
 // Package waitqueue implements in Go what the scripts wait.lua, handover.lua, retain.lua and join.lua do with a wait
-// queue. The simulated servers use it. It does not simulate denied commands, or clients of release 0.2.0.
+// queue. The simulated servers use it. It does not simulate denied commands.
 //
 // Invariant: no method changes the elements of a Queue in place, so a copy of a Queue is a snapshot.
 package waitqueue

@@ -5,7 +5,7 @@
 -- known to have kept its data, in milliseconds on its clock. This record is part of the data. So if
 -- the server has lost its data, the record is missing, or is that of another server.
 --
--- The record of release 0.1.0 lacks the number of commands. The script rewrites such a record, and keeps
+-- The record of stored format 1 lacks the number of commands. The script rewrites such a record, and keeps
 -- its time unless the server may have lost data since.
 
 -- calls returns how often the server has run the given commands.
@@ -58,7 +58,7 @@ local function young(key, milliseconds)
 		if not since then
 			was, of, since = string.match(stored, '^(%x+) (%x+) (%d+)$')
 			if calls({ 'flushall', 'flushdb', 'swapdb' }) > 0 then
-				was = nil -- 0.1.0 counts from the start of the server, even if the server was emptied later
+				was = nil -- its time counts from the start of the server, even if the server was emptied later
 			end
 		end
 		since = tonumber(since)
