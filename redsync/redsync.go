@@ -50,9 +50,9 @@ var noOwner = redlatch.WithOwner("")
 
 // defaults is an option that applies the default settings of the original redsync.
 func (r *Redsync) defaults(m *redlatch.Mutex) {
-	*dropin.Of(m).Settings = dropin.Settings{
-		Tries: 32, Shares: true, WholeValidity: true, OutwaitsValidity: true, AnyName: true, Served: r.handoffs.served,
-	}
+	settings := dropin.Of(m).Settings
+	*settings = dropin.Defaults()
+	settings.Served = r.handoffs.served
 }
 
 // nodeOf returns p if it implements pool.Pool. Otherwise it returns a node that uses the connections of p.

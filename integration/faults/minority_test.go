@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"testing"
+	"time"
 
 	"github.com/gomodule/redigo/redis"
 
@@ -14,7 +15,6 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	inner "github.com/redlatch/redlatch/internal/dropin"
-	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
@@ -137,7 +137,7 @@ func testMajority(t *testing.T, numbers []int, f admin.Fault, option redlatch.Op
 		majority := len(nodes)/2 + 1
 		admin.All(t, nodes[:majority], f.Begin)
 
-		m := l.NewMutex("lock", option, locktest.WithTries(2))
+		m := l.NewMutex("lock", option, redlatch.WithMaxWait(time.Millisecond))
 		err := m.Lock(t.Context())
 		expect.ErrorIs(t, "Lock", err, redlatch.ErrNoQuorum)
 		wantNodeErrors(t, "Lock", err, majority)

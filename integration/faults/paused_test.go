@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/internal/admin"
@@ -66,7 +67,7 @@ func TestCallsOnOneNodePaused(t *testing.T) {
 		holder := l.NewMutex("held", app.ShortTimeout)
 		app.Lock(t, holder)
 		admin.WhilePaused(t, nodes[0], func() {
-			wantNoAnswer(t, "Lock", l.NewMutex("lock", app.ShortTimeout, locktest.WithTries(2)).Lock(t.Context()), redlatch.ErrNoQuorum)
+			wantNoAnswer(t, "Lock", l.NewMutex("lock", app.ShortTimeout, redlatch.WithMaxWait(time.Millisecond)).Lock(t.Context()), redlatch.ErrNoQuorum)
 			wantNoAnswer(t, "Valid", locktest.Valid(holder), redlatch.ErrNoQuorum)
 			wantNoAnswer(t, "Extend", holder.Extend(t.Context()), redlatch.ErrNoQuorum)
 			wantNoAnswer(t, "Unlock", holder.Unlock(t.Context()), redlatch.ErrNotReleased)

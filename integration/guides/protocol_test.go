@@ -39,7 +39,7 @@ func TestCommandsInGuide(t *testing.T) {
 // receivedCommands returns the commands that the server receives, and the commands that its scripts run. Each command
 // is on a separate line.
 func receivedCommands(t *testing.T, s *servers.Server) string {
-	a, b := app.Locker(t, []*servers.Server{s}).NewMutex("report", app.NoPolling), app.Locker(t, []*servers.Server{s}).NewMutex("report", app.NoPolling)
+	a, b := app.Locker(t, []*servers.Server{s}).NewMutex("report", app.LongTimeout), app.Locker(t, []*servers.Server{s}).NewMutex("report", app.LongTimeout)
 	waits := func(m *redlatch.Mutex) chan error {
 		done := make(chan error, 1)
 		go func() { done <- m.Lock(suite.Context(t)) }()
@@ -87,7 +87,7 @@ func receivedCommands(t *testing.T, s *servers.Server) string {
 		sender := "A: "
 		switch {
 		case strings.Contains(command, `"over"`):
-			return all.String()
+			return withoutPolls(all.String())
 		case from != "lua" && strings.Contains(command, `"ZRANGE"`): // sent by this test
 			continue
 		case from == "lua":
@@ -98,4 +98,16 @@ func receivedCommands(t *testing.T, s *servers.Server) string {
 		command = inbox.ReplaceAllString(strings.NewReplacer(names...).Replace(command), "inbox")
 		fmt.Fprintln(&all, strings.TrimRight(sender+times.ReplaceAllString(command, "…$1"), " "))
 	}
+}
+
+var (
+	// polls matches the further requests of the waiting client, with their commands, and captures the release that follows.
+	polls = regexp.MustCompile(`(?m)(?:^B: .* again.*\n(?: .*\n)*)+(A: )`)
+
+	announcement = regexp.MustCompile(` within \d+`)
+)
+
+// withoutPolls removes what a client sends only if it has waited for a quarter of a second, as it can on a busy machine.
+func withoutPolls(commands string) string {
+	return announcement.ReplaceAllString(polls.ReplaceAllString(commands, "$1"), "")
 }

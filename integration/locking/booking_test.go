@@ -17,7 +17,6 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
 )
@@ -93,7 +92,6 @@ func TestBookingsOnACluster(t *testing.T) {
 // wantCopiesIgnored checks that copies of a Handoff cause no requests, each of which would outdate the client's booking.
 func wantCopiesIgnored(t *testing.T, u clusterUser, master *servers.Server) {
 	const copies = 30
-	u.locker = u.locker.With(locktest.WithRetryDelay(time.Hour))
 	w := u.wait(t, master, tagsOfMasters[0])
 	members, err := redis.Strings(master.Do("ZRANGE", w.mutex.Name()+":redlatch:queue", -1, -1))
 	suite.Must(t, err)

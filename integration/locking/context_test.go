@@ -3,6 +3,7 @@ package locking
 import (
 	"context"
 	"errors"
+	"math"
 	"testing"
 	"time"
 
@@ -43,14 +44,17 @@ func TestUnlockWithCancelledContext(t *testing.T) {
 func TestLockCancelledWhileWaiting(t *testing.T) {
 	suite.OnNodes(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		admin.All(t, nodes, admin.Command("SET", "lock", "another's"))
-		for _, delay := range []time.Duration{0, time.Hour} { // cancel ctx during or between attempts
+		for _, options := range [][]redlatch.Option{
+			nil, // ctx ends between two attempts
+			{locktest.WithTries(math.MaxInt), locktest.WithRetryDelay(0)}, // ctx ends during an attempt
+		} {
 			ctx, cancel := context.WithCancel(context.Background())
 			waits := redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
 				if e.Kind == redlatch.Waiting {
 					time.AfterFunc(20*time.Millisecond, cancel)
 				}
 			})
-			err := app.Locker(t, nodes).NewMutex("lock", app.LongTimeout, waits, locktest.WithRetryDelay(delay)).Lock(ctx)
+			err := app.Locker(t, nodes).With(options...).NewMutex("lock", app.LongTimeout, waits).Lock(ctx)
 			expect.ErrorIs(t, "Lock", err, context.Canceled, redlatch.ErrTaken)
 		}
 		expect.Held(t, nodes, "lock", "another's")

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/gomodule/redigo/redis"
 
@@ -16,7 +17,6 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
@@ -37,7 +37,7 @@ func TestLateRequestLeavesNoEntryInTheQueue(t *testing.T) {
 				l := app.ClosingLocker(t, redlatch.New(link)).With(app.MediumTimeout)
 				// A client that knows that the server has wait queues keeps its value after an unanswered request.
 				admin.Do(t, nodes[0], "SET", "other", "another's")
-				expect.Taken(t, "Lock", l.NewMutex("other", locktest.WithTries(2)).Lock(suite.Context(t)), 1)
+				expect.Taken(t, "Lock", l.NewMutex("other", redlatch.WithMaxWait(100*time.Millisecond)).Lock(suite.Context(t)), 1)
 				admin.Do(t, nodes[0], "DEL", "other")
 				waiter := l.NewMutex("lock")
 				done := app.LockInBackground(t, waiter)

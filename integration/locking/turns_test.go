@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/gomodule/redigo/redis"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -83,7 +85,7 @@ func takeTurns(t *testing.T, nodes []*servers.Server, option redlatch.Option, lo
 func TestTurnsAreEqual(t *testing.T) {
 	suite.OnNodesOf(t, suite.OldestAndNewest, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		const each = 12
-		got := takeTurns(t, nodes, app.NoPolling, 16, 16*each, func() {})
+		got := takeTurns(t, nodes, app.LongTimeout, 16, 16*each, func() {})
 		behind := 0
 		for _, n := range got {
 			if n < each/2 || n > 2*each {
@@ -136,7 +138,7 @@ func TestWaiterIsNotified(t *testing.T) {
 				nodes := g.Nodes(t, 1)
 				holder := app.Locker(t, nodes).NewMutex("lock", app.LongTimeout)
 				app.Lock(t, holder)
-				m := app.ClosingLocker(t, redlatch.New(app.Drivers[name](t, nodes[0].Addr()))).NewMutex("lock", app.NoPolling)
+				m := app.ClosingLocker(t, redlatch.New(app.Drivers[name](t, nodes[0].Addr()))).NewMutex("lock", app.LongTimeout, locktest.WithRetryDelay(time.Hour))
 				done := app.LockInBackground(t, m)
 				waitForQueue(t, nodes, 1, true)
 				app.Unlock(t, holder)
@@ -164,7 +166,7 @@ func TestWaiterThatCannotBeNotified(t *testing.T) {
 			if !admin.Enforces(nodes[0], rules) {
 				continue
 			}
-			holder, m := lockerAs(t, nodes, rules).NewMutex("lock", app.LongTimeout), lockerAs(t, nodes, rules).NewMutex("lock", app.NoPolling)
+			holder, m := lockerAs(t, nodes, rules).NewMutex("lock", app.LongTimeout), lockerAs(t, nodes, rules).NewMutex("lock", app.LongTimeout)
 			app.LockOnAll(t, holder, nodes)
 			done := app.LockInBackground(t, m)
 			waitForQueue(t, nodes, 1, false)

@@ -15,6 +15,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/redigo"
@@ -109,6 +110,8 @@ func (a machineAt) Left(t time.Time) time.Duration {
 
 func (a machineAt) N(n time.Duration) time.Duration { return machine.Real{}.N(n) }
 
+func (a machineAt) Bytes() owner.Bytes { return owner.NewBytes() }
+
 func TestExtendIsOneCommand(t *testing.T) {
 	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		l, s := warmLocker(t, g)
@@ -137,7 +140,7 @@ func TestTryLockIsOneCommand(t *testing.T) {
 func TestLockOfTakenLockIsOneCommandPerTry(t *testing.T) {
 	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		l, s := warmLocker(t, g)
-		admin.Do(t, s, "SET", "lock", "another's")
+		admin.Do(t, s, "SET", "lock", owner.NewSource("another").Next()) // beside other values, the drop-in would not join the queue
 		tries := func(n int) error {
 			// With a shorter retry delay, a busy machine could miss the time at which an attempt is due. Lock would
 			// count the missed attempt but send no command for it, so the counts below would be wrong.
@@ -152,7 +155,7 @@ func TestLockOfTakenLockIsOneCommandPerTry(t *testing.T) {
 		admin.Do(t, s, "CONFIG", "RESETSTAT")
 		expect.Taken(t, "Lock", tries(5), 1)
 		// The first attempt does not run ZRANGE, because the client has just joined the queue.
-		want := counts{"evalsha": 5, "get": 5, "set": 5, "pubsub|numsub": 5, "pttl": 10, "time": 5, "zadd": 5, "pexpire": 5, "zrange": 4}
+		want := counts{"evalsha": 5, "get": 5, "set": 5, "pubsub|numsub": 5, "pttl": 5, "time": 5, "zadd": 5, "pexpire": 5, "zrange": 4}
 		for name, n := range (counts{"evalsha": 1, "get": 1, "zrange": 2, "zrem": 1, "set": 1}) { // a replica would refuse the SET
 			want[name] += n
 		}
@@ -177,7 +180,7 @@ func TestScriptsUnknownToTheServer(t *testing.T) {
 		app.Unlock(t, m)
 		admin.Do(t, s, "SCRIPT", "FLUSH")
 		admin.Do(t, s, "SET", "lock", "another's")
-		expect.Taken(t, "Lock", l.NewMutex("lock", app.LongTimeout, locktest.WithTries(3), locktest.WithRetryDelay(0)).Lock(t.Context()), 1)
+		expect.Taken(t, "Lock", l.NewMutex("lock", app.LongTimeout, redlatch.WithMaxWait(100*time.Millisecond)).Lock(t.Context()), 1)
 	})
 }
 
@@ -198,7 +201,7 @@ func TestMutexWithFewPermissions(t *testing.T) {
 			t.Errorf("Valid: %v", err)
 		}
 		app.Extend(t, m)
-		expect.Taken(t, "Lock", l.NewMutex("lock", app.LongTimeout, locktest.WithTries(3), locktest.WithRetryDelay(0)).Lock(t.Context()), 1)
+		expect.Taken(t, "Lock", l.NewMutex("lock", app.LongTimeout, redlatch.WithMaxWait(100*time.Millisecond)).Lock(t.Context()), 1)
 		app.Unlock(t, m)
 		expect.NothingLeft(t, []*servers.Server{s})
 	})

@@ -18,7 +18,6 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/suite"
-	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/redigo"
 	dropin "github.com/redlatch/redlatch/redsync"
@@ -111,7 +110,7 @@ func contenderLock(library, name string, addresses []string) (lock func() (uint6
 	switch library {
 	case "upgrade":
 		locker := app.StepLocker(step, addresses, func(address string) pool.Pool { return redigo.NewPool(dial(address)) })
-		m := locker.NewMutex(name, redlatch.WithExpiry(contenderExpiry), redlatch.WithFence(), locktest.WithRetryDelayFunc(app.ContenderDelay))
+		m := locker.NewMutex(name, redlatch.WithExpiry(contenderExpiry), redlatch.WithFence())
 		return func() (uint64, error) {
 			err := m.Lock(ctx)
 			return m.Fence(), err
@@ -133,7 +132,7 @@ func contenderLock(library, name string, addresses []string) (lock func() (uint6
 			pools = append(pools, redigo.NewPool(dial(address)))
 		}
 		locker := redlatch.New(pools...)
-		m := locker.NewMutex(name, redlatch.WithExpiry(contenderExpiry), locktest.WithRetryDelayFunc(app.ContenderDelay))
+		m := locker.NewMutex(name, redlatch.WithExpiry(contenderExpiry))
 		return plain(m.Lock), mutexAdapter{m}.Unlock, func() error { return locker.Close(ctx) }, nil
 	case app.RootReplaced, app.AllReplaced:
 		var pools []redsyncredis.Pool

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -148,7 +149,7 @@ func (w *worker) tryLock(ctx context.Context, m *redlatch.Mutex, limits timeLimi
 // checks the lock's context. A context that is not cancelled makes the same promise as a successful Extend: the lock is
 // held until m.Until. The worker therefore reports each check as a call to Extend.
 func (w *worker) renewedTurn(r *rand.Rand, name string, limits timeLimits, maxWait, bound time.Duration, waits bool) {
-	options := w.options(r, limits)
+	options := w.options(limits)
 	if !waits {
 		options = append(options, redlatch.WithNoWait())
 	}
@@ -176,29 +177,32 @@ func (w *worker) renewedTurn(r *rand.Rand, name string, limits timeLimits, maxWa
 func (w *worker) mutex(r *rand.Rand, name string, limits timeLimits) *redlatch.Mutex {
 	key := fmt.Sprint(name, limits)
 	if w.mutexes[key] == nil || r.IntN(2) == 0 {
-		w.mutexes[key] = w.locker.NewMutex(name, w.options(r, limits)...)
+		options := w.options(limits)
+		if limits.hard && r.IntN(2) == 0 { // without a hard limit, the drop-in would wait longer than timeLimits.bound
+			options = append(options, dropIn(r))
+		}
+		w.mutexes[key] = w.locker.NewMutex(name, options...)
 	}
 	return w.mutexes[key]
 }
 
-// options returns random options for a lock. Some locks poll, and some locks send their requests to the nodes in random
-// order. The value of each lock begins with the worker's name.
-func (w *worker) options(r *rand.Rand, limits timeLimits) []redlatch.Option {
-	polls, shuffles := r.IntN(2) == 0, r.IntN(2) == 0
-	options := []redlatch.Option{
-		redlatch.WithExpiry(limits.expiry), redlatch.WithOwner(w.name),
-		func(m *redlatch.Mutex) {
-			s := dropin.Of(m).Settings
-			s.Shuffle = shuffles
-			if polls {
-				s.Delay = func(int) time.Duration { return 5*time.Millisecond + rand.N(45*time.Millisecond) }
-			}
-		},
-	}
+// options returns the options for a lock with the given limits. The value of each lock begins with the worker's name.
+func (w *worker) options(limits timeLimits) []redlatch.Option {
+	options := []redlatch.Option{redlatch.WithExpiry(limits.expiry), redlatch.WithOwner(w.name)}
 	if limits.hard {
 		options = append(options, redlatch.WithNodeTimeout(limits.expiry/timeoutShare))
 	}
 	return options
+}
+
+// dropIn returns an option that gives a Mutex the settings of the drop-in, with short retry delays. Some of these mutexes send
+// their requests to the nodes in random order.
+func dropIn(r *rand.Rand) redlatch.Option {
+	settings := dropin.Defaults()
+	settings.Tries = math.MaxInt
+	settings.Shuffle = r.IntN(2) == 0
+	settings.Delay = func(int) time.Duration { return 5*time.Millisecond + rand.N(45*time.Millisecond) }
+	return func(m *redlatch.Mutex) { *dropin.Of(m).Settings = settings }
 }
 
 // hold sleeps to simulate work under the lock. The sleep is usually short, but sometimes lasts up to half of the

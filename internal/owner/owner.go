@@ -54,11 +54,21 @@ func NewSource(text string) *Source {
 	return s
 }
 
-// Next returns a new value. It reads no random bytes in advance, because all processes that start from one memory
+// Bytes are the random bytes of one value.
+type Bytes [size]byte
+
+// NewBytes returns bytes that no other client has. It reads none in advance, because all processes that start from one memory
 // snapshot would then use the same values.
-func (s *Source) Next() string {
-	var random [size]byte
+func NewBytes() (random Bytes) {
 	rand.Read(random[:]) // never returns an error
+	return random
+}
+
+// Next returns a new value.
+func (s *Source) Next() string { return s.From(NewBytes()) }
+
+// From returns the value with the given random bytes.
+func (s *Source) From(random Bytes) string {
 	var text [encoded]byte
 	base64.StdEncoding.Encode(text[:], random[:])
 	copy(text[signStart:], s.sign[:])

@@ -17,7 +17,6 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
@@ -45,12 +44,6 @@ func WithTimeouts(expiry, nodeTimeout time.Duration) redlatch.Option {
 		redlatch.WithExpiry(expiry)(m)
 		redlatch.WithNodeTimeout(nodeTimeout)(m)
 	}
-}
-
-// NoPolling is like LongTimeout, but a waiting client polls only if the servers cannot notify it.
-func NoPolling(m *redlatch.Mutex) {
-	LongTimeout(m)
-	locktest.WithRetryDelay(time.Hour)(m)
 }
 
 // WaitingHook returns an option and a channel. If a call of Lock has to wait, the channel receives the reason. Use the

@@ -220,7 +220,6 @@ func (w *world) minJointTime(now time.Duration) time.Duration {
 
 // work is the main loop of a worker goroutine. It runs the worker's cycles, each of which is one use of the lock.
 func (c *client) work(worker int) {
-	defer defaultValues.drawFor(nil)
 	spec := &c.spec.workers[worker]
 	for i := range spec.cycles {
 		cy := &spec.cycles[i]
@@ -372,7 +371,7 @@ func (c *client) lock(ctx context.Context, m *mutex, cy *cycle) (string, bool) {
 // WithSetNXOnExtend is set. The last argument is the error that the failed Extend returned. The method returns the lock
 // value that the worker must use from now on, or false if acquiring the lock failed.
 func (c *client) reacquire(ctx context.Context, m *mutex, value string, lost error) (string, bool) {
-	start := c.beginCall("Extend acquires the lock again", mixString(uint64(history.Lock), c.asGenerated(value)))
+	start := c.beginCall("Extend acquires the lock again", mixString(uint64(history.Lock), c.networkKey(value)))
 	err := dropin.Of(m.Mutex).Reacquire(ctx, lost)
 	if err == lost {
 		return value, true
@@ -387,7 +386,7 @@ func (c *client) reacquire(ctx context.Context, m *mutex, value string, lost err
 // call invokes a method of m, and returns its error. It does nothing if m no longer holds the lock with the given
 // value: see owns.
 func (c *client) call(ctx context.Context, m *mutex, value string, op history.Op, method func(context.Context) error) error {
-	start := c.beginCall(op.String(), mixString(uint64(op), c.asGenerated(value)))
+	start := c.beginCall(op.String(), mixString(uint64(op), c.networkKey(value)))
 	if !c.owns(m, value) {
 		return nil
 	}
@@ -476,7 +475,6 @@ func (c *client) checkRecovery() {
 		return
 	}
 	m := c.mutex(0)
-	defer defaultValues.drawFor(nil)
 	err := m.TryLock(m.context())
 	if err != nil && c.spec.guard > 0 { // this request may only just have started the restart guard's waiting time
 		time.Sleep(2*c.spec.guard + 3*time.Second) // long enough even if the node's clock is wrong

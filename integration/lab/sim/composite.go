@@ -79,7 +79,8 @@ func (g *generator) addCompositeCalls(s *scenario) {
 // which has no such calls.
 func (g *generator) convertClient(s *scenario, c *clientSpec, plan func(*scenario, *cycle)) {
 	c.composite, c.noWait = true, c.tries == 1
-	c.tries, c.delay, c.setNX, c.shared, c.hookPause = forever, 0, false, false, 0
+	c.tries, c.delay, c.setNX, c.shuffle = forever, 0, false, false
+	c.shared, c.hookPause = false, 0
 	for range pick(g, 0, 0, 1, 2) {
 		if !s.reconfigures && len(s.clients) <= 3 {
 			c.workers = append(c.workers, worker{cycles: []cycle{g.cycle(s, c), g.cycle(s, c)}})

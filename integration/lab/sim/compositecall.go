@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/owner"
 )
 
 // A compositeCall is the call of a cycle with a [compositePlan]. The world's mu guards all fields that change.
@@ -125,25 +125,19 @@ func (m *mutex) valueOrNone() string {
 // its own values and random numbers.
 func (k *compositeCall) option(made *redlatch.Mutex) {
 	c, w, cy, lock := k.client, k.client.world, k.cycle, lockIndex(made.Name())
-	m := &mutex{Mutex: made, workerState: &workerState{
+	m := &mutex{Mutex: made, call: k, workerState: &workerState{
 		client: c, worker: k.state.worker, epoch: k.state.epoch, lock: lock, caller: k.state.caller,
 		random: rand.New(rand.NewPCG(w.s.seed, cy.key()|uint64(lock))),
 	}}
-	options := append(m.options(), redlatch.WithValue(k.given), redlatch.WithPermits(max(cy.plan.permits, 1)), redlatch.WithOwner(ticketOwner))
+	options := append(m.options(), redlatch.WithValue(k.given), redlatch.WithPermits(max(cy.plan.permits, 1)))
+	if k.hasOwner() {
+		options = append(options, redlatch.WithOwner(k.owner(lock)))
+	}
 	if cy.plan.maxWait > 0 {
 		options = append(options, redlatch.WithMaxWait(cy.plan.maxWait))
 	}
 	for _, option := range options {
 		option(made)
-	}
-	dropin.Of(made).Settings.Generate = func() (string, error) {
-		time.Sleep(jitter(mix(cy.key(), uint64(lock)))) // so that the requests for several names begin in a reproducible order
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		m.values++
-		value := c.formatValue(fmt.Sprintf("%d.p%d.%d#%d", c.id, cy.part, lock, m.values))
-		w.judge.compositeValues[value] = k
-		return value, nil
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -151,6 +145,30 @@ func (k *compositeCall) option(made *redlatch.Mutex) {
 	if cy.plan.reads {
 		k.makeReader(m)
 	}
+}
+
+// hasOwner reports whether the call uses WithOwner, with which a takeover changes the lock's value.
+func (k *compositeCall) hasOwner() bool { return k.given == "" || k.cycle.part%2 == 0 }
+
+// owner returns a text that identifies the call and one of its locks.
+func (k *compositeCall) owner(lock int) string {
+	return fmt.Sprintf("%d.p%d.%d", k.client.id, k.cycle.part, lock)
+}
+
+// newValue returns the next value of m, which is a Mutex of the call.
+func (k *compositeCall) newValue(m *mutex) string {
+	time.Sleep(jitter(mix(k.cycle.key(), uint64(m.lock)))) // so that the requests for several names begin in a reproducible order
+	w := k.client.world
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	m.values++
+	holder := owner.Process()
+	if k.hasOwner() {
+		holder = k.owner(m.lock)
+	}
+	value := k.client.defaultValue(holder, fmt.Sprintf("%s#%d", k.owner(m.lock), m.values), m.values)
+	w.judge.compositeValues[value] = k
+	return value
 }
 
 // work is the function of the call. It works until its time is over, or its context is cancelled.

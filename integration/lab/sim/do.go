@@ -46,7 +46,6 @@ func (c *client) runFunctionCycle(worker int, cy *cycle) {
 	start := c.beginCall(cy.method.String(), cy.key())
 	var f *function
 	fn := func(fnCtx context.Context) error {
-		defaultValues.drawFor(nil) // the value of WithMinHold begins no try
 		if f != nil {
 			start = c.checkLeadsAgain(f, latest())
 		}

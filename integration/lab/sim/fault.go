@@ -250,7 +250,7 @@ func (c *client) excuses(node int, from, to time.Duration) bool {
 		if l.connections != nil && f.kind != kill { // a request that the fault has hit keeps its connection until its timeout
 			end = max(end, l.connections.blockedUntil(end, c.world.now())+recovery)
 		}
-		if c.spec.valuesRecur { // a request that the fault has hit blocks its value until the pool gives up
+		if c.spec.oneValue { // a request that the fault has hit blocks its value until the pool gives up
 			end = max(end, l.awaitedUntil(end)+recovery)
 		}
 		if c.spec.driver == ignoresTimeouts {

@@ -174,7 +174,7 @@ func (t *try) wasExtending(from, to time.Duration) bool {
 func (c *client) validity() time.Duration {
 	valid := c.spec.expiry.Truncate(time.Millisecond)
 	valid -= time.Duration(float64(valid) * c.spec.drift)
-	if valid > 2*time.Millisecond {
+	if valid > 2*time.Millisecond && !c.spec.dropIn {
 		valid -= 2 * time.Millisecond
 	}
 	return valid

@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/scope"
@@ -62,7 +61,7 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	}
 	req = w.replaceRetainedValue(req)
 	w.judge.checkCaller(ctx, l, req)
-	key := l.requestKey(withReproducibleValue(ctx, req))
+	key := l.requestKey(withReproducibleValue(req))
 	w.judge.recordCopy(l, req)
 	c.maybePause(key, 1)
 	w.mu.Lock()
@@ -125,12 +124,9 @@ func (w *world) replaceRetainedValue(req pool.Request) pool.Request {
 	return req
 }
 
-// withReproducibleValue returns req with a value that is the same in each replay, if req concerns the wait queue of the
-// permits, or a reader.
-func withReproducibleValue(ctx context.Context, req pool.Request) pool.Request {
-	if strings.HasPrefix(req.Value, ticketOwner) {
-		req.Value = callerOf(ctx).String()
-	} else if isReader(req.Value) {
+// withReproducibleValue returns req with a value that is the same in each replay, if req concerns a reader.
+func withReproducibleValue(req pool.Request) pool.Request {
+	if isReader(req.Value) {
 		req.Value = readerOwner(req.Value)
 	}
 	return req
@@ -162,7 +158,7 @@ func (l *link) requestKey(req pool.Request) uint64 {
 		op |= 1 << 10
 	}
 	from := mix(w.s.seed, uint64(l.client.id)<<8|uint64(l.node))
-	return mix(mixString(from, l.client.asGenerated(req.Value)), op<<32|l.sentRequests[kind])
+	return mix(mixString(from, l.client.networkKey(req.Value)), op<<32|l.sentRequests[kind])
 }
 
 func requestText(req pool.Request) string {

@@ -64,7 +64,7 @@ func (s *modelReplay) handOver(e model.Event) {
 func (s *modelReplay) refuseExtension(e model.Event) {
 	receive(extends)(s, e)
 	synctest.Wait()
-	if s.client(e).held.Context().Err() != nil {
+	if !s.client(e).held.valid() {
 		s.broken = model.LostNeedlessly
 	}
 }

@@ -10,9 +10,9 @@ import (
 )
 
 // In worlds with model.World.Thirds, the clients have the default timeouts, so they wait for late answers and send
-// further copies of their requests. Like those of the drop-in, their calls wait for a whole expiry.
+// further copies of their requests. The expiry is so short that a call can wait for all of it.
 const (
-	patientExpiry = 9 * time.Second
+	patientExpiry = maxPatience
 	patientTick   = patientExpiry/3 + 10*time.Millisecond
 )
 

@@ -14,6 +14,7 @@ import (
 	"github.com/redlatch/redlatch/integration/lab/model"
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -108,9 +109,10 @@ type modelReplay struct {
 type modelClient struct {
 	machine.Real
 	clocksBehind atomic.Int64 // by how many nanoseconds the client's clocks are behind
+	sameBytes    bool         // the random numbers are broken, so that all clients have the same value
 	locker       *redlatch.Locker
 	cancel       context.CancelFunc
-	held         *redlatch.Held // nil until the client has acquired the lock
+	held         modelLock // nil until the client has acquired the lock
 	acquired     time.Time
 	released     bool
 	releasing    atomic.Bool // Release has not returned
@@ -149,7 +151,7 @@ func newModelReplay(w model.World) *modelReplay {
 		s.servers = append(s.servers, n)
 	}
 	for range w.Clients {
-		s.clients = append(s.clients, new(modelClient))
+		s.clients = append(s.clients, &modelClient{sameBytes: w.SameValue})
 	}
 	return s
 }
@@ -161,6 +163,14 @@ func (c *modelClient) Now() time.Time { return time.Now().Add(-time.Duration(c.c
 
 // Left implements [machine.Machine].
 func (c *modelClient) Left(t time.Time) time.Duration { return t.Sub(c.Now()) }
+
+// Bytes implements [machine.Machine].
+func (c *modelClient) Bytes() owner.Bytes {
+	if c.sameBytes {
+		return owner.Bytes{}
+	}
+	return owner.NewBytes()
+}
 
 // Do implements [pool.Commander].
 func (m *connection) Do(ctx context.Context, timeout time.Duration, args ...any) (any, bool, error) {
@@ -345,22 +355,15 @@ func (s *modelReplay) ask(e model.Event) {
 		expiry, retains = min(expiry, guard), retains && guard >= modelMinHold
 	}
 	delay := time.Duration(s.Delays[e.Client-1]) * modelTick
-	limit := redlatch.WithNodeTimeout(expiry)
+	limit := expiry
 	if s.Thirds {
-		expiry, limit = patientExpiry, func(m *redlatch.Mutex) { dropin.Of(m).Settings.OutwaitsValidity = true }
+		expiry, limit = patientExpiry, 0
 		delay = time.Duration(s.Delays[e.Client-1]) * patientTick
 		defer s.awaitSecondCopy(e)
 	}
 	options := []redlatch.Option{
-		redlatch.WithExpiry(expiry), limit, redlatch.WithRestartGuard(guard), redlatch.WithStartDelay(delay),
-		func(m *redlatch.Mutex) {
-			internals := dropin.Of(m)
-			*internals.Machine = c
-			internals.Settings.SetNXOnExtend = s.SetNXOnExtend
-			if s.SameValue || s.ValueRecurs && e.Client < 3 {
-				internals.Settings.Generate = func() (string, error) { return "value", nil }
-			}
-		},
+		redlatch.WithExpiry(expiry), redlatch.WithNodeTimeout(limit), redlatch.WithRestartGuard(guard), redlatch.WithStartDelay(delay),
+		func(m *redlatch.Mutex) { *dropin.Of(m).Machine = c },
 	}
 	if retains {
 		options = append(options, redlatch.WithMinHold(s.minHold()))
@@ -370,7 +373,11 @@ func (s *modelReplay) ask(e model.Event) {
 	}
 	var ctx context.Context
 	ctx, c.cancel = context.WithCancel(context.Background())
-	go func() { c.held, _ = c.locker.Hold(ctx, lockNames[0], options...) }()
+	if recurs := s.ValueRecurs && e.Client < 3; recurs || s.SetNXOnExtend {
+		go c.lockWithDropIn(ctx, append(options, s.dropIn(recurs)))
+	} else {
+		go c.hold(ctx, options)
+	}
 }
 
 // checkHolder sets s.broken if the client of e has acquired the lock in violation of one of the lock's guarantees.
@@ -383,7 +390,7 @@ func (s *modelReplay) checkHolder(e model.Event) {
 	for _, other := range s.clients {
 		switch {
 		case other == c || other.held == nil:
-		case other.revived, !other.released && (s.IgnoresUntil || other.held.Context().Err() == nil):
+		case other.revived, !other.released && (s.IgnoresUntil || other.held.valid()):
 			s.broken = model.TwoHolders
 		case time.Now().Before(other.retained):
 			s.broken = model.NotRetained
@@ -402,9 +409,8 @@ func (s *modelReplay) extend(e model.Event) {
 	if c.held == nil {
 		return
 	}
-	ctx := context.WithoutCancel(c.held.Context()) // so that the call still waits for its answer after the release
 	go func() {
-		if err := redlatch.FromContext(ctx).Extend(ctx); err == nil && c.released {
+		if err := c.held.extend(); err == nil && c.released {
 			c.revived = true
 		}
 	}()

@@ -158,9 +158,6 @@ func (j *judge) answersBy(m *mutex, node int, from, to time.Duration, e errand) 
 	if s.fullLinks {
 		dead++ // a client cannot tell whether its only connection is dead, so it does not wait for long
 	}
-	if dead > 0 && c.spec.valuesRecur && e != renewal {
-		return never // a call sends no second copy of a request whose value can recur
-	}
 	// A driver that ignores timeouts does not give up a dead connection. A very slow node answers no probe in time.
 	if dead > 0 && (c.spec.driver == ignoresTimeouts || 2*trip > maxPatience/2) {
 		return never

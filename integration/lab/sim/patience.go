@@ -20,12 +20,9 @@ const (
 // oneValuePatience is what the drop-in's WithGenValueFunc adds to the wait of a Lock: see docs/limits.md.
 const oneValuePatience = 10 * time.Second
 
-// waitsLikeDropIn reports whether the calls of the client have the patience of the drop-in.
-func (c *client) waitsLikeDropIn() bool { return c.extendsLate() && !c.world.s.composite }
-
 // longestWait returns how long a call of a patient client may wait for a node.
 func (c *client) longestWait() time.Duration {
-	if c.waitsLikeDropIn() {
+	if c.spec.dropIn {
 		return min(max(c.spec.expiry, maxPatience), maxDropInPatience)
 	}
 	return maxPatience
@@ -46,10 +43,10 @@ func (c *client) patience(valid time.Duration) time.Duration {
 // patienceOf returns how long one round of a call may wait for a node that its quorum needs.
 func (m *mutex) patienceOf(call history.Call) time.Duration {
 	c := m.client
-	if call.Op == history.Unlock && c.spec.valuesRecur {
+	if call.Op == history.Unlock && c.spec.oneValue {
 		return awaitLimit
 	}
-	if c.waitsLikeDropIn() && call.Op != history.Extend {
+	if c.spec.dropIn && call.Op != history.Extend {
 		return c.patience(c.longestWait())
 	}
 	if m.letsNodesDecide(call) {
@@ -77,7 +74,7 @@ func (m *mutex) dropInExtendWait(call history.Call) time.Duration {
 // countsGrantsUntil returns the time after which a try that began at start may ignore grants despite its patience, or the
 // constant "never". A native Lock that can try again waits for only two thirds of the validity.
 func (c *client) countsGrantsUntil(start time.Duration) time.Duration {
-	if !c.patient() || c.waitsLikeDropIn() || c.spec.tries == 1 {
+	if !c.patient() || c.spec.dropIn || c.spec.tries == 1 {
 		return never
 	}
 	return start + c.patience(c.validity()/3*2)

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -83,9 +82,3 @@ func (s *server) pass(t time.Duration, args []any) (any, error) {
 	offered, err := s.offerPermits(t, []any{"EVAL", "permit", int64(3), queue, offers, lock, value, permits, permit, inbox, int64(0), "leave"})
 	return append([]any{released}, offered.([]any)...), err
 }
-
-// ticketOwner is the owner in the values that identify calls in the wait queue of the permits. The rest of such a value
-// differs in each replay.
-const ticketOwner = "ticket"
-
-var ticketValues = regexp.MustCompile(ticketOwner + "/[A-Za-z0-9+/]{23}=")

@@ -65,7 +65,7 @@ func (g *generator) stalledDropIn(s *scenario) {
 	step := s.unit / 16
 	actions := []action{{part: g.part(), after: step, op: history.Extend}, {part: g.part(), after: step}}
 	g.twoCycles(s, cycle{thinkTime: step, actions: actions}, cycle{thinkTime: 2 * s.unit})
-	s.clients[0].shuffle = true // see client.waitsLikeDropIn
+	s.clients[0].dropIn = true
 	at, d := g.upTo(3*step), g.between(maxPatience, s.unit)
 	s.faults = nil
 	for node := range s.nodes {
@@ -75,7 +75,8 @@ func (g *generator) stalledDropIn(s *scenario) {
 
 // overload gives a client more workers than the lock can serve before their deadlines. The first worker is patient.
 func (g *generator) overload(s *scenario, c *clientSpec) {
-	c.tries, c.noWait, c.workers = forever, false, make([]worker, pick(g, 3, 4, 6))
+	c.tries, c.noWait, c.dropIn = forever, false, c.setNX || c.shuffle
+	c.workers = make([]worker, pick(g, 3, 4, 6))
 	limit := g.between(s.unit/4, 2*s.unit)
 	for i := range c.workers {
 		for range 3 {

@@ -1,14 +1,12 @@
 package sim
 
 import (
-	"fmt"
 	"regexp"
 	"strings"
 	"time"
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
-	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -54,8 +52,7 @@ func (g *generator) adaptToReaders(s *scenario) {
 	}
 }
 
-// readerOwners matches the owner in a reader's value. WithShared rejects the values of the simulator, so the rest of
-// such a value differs in each replay.
+// readerOwners matches the owner in a reader's value. The rest of such a value differs in each replay.
 var readerOwners = regexp.MustCompile(`(reader-[0-9p.]+)\S*\+reads=`)
 
 // isReader reports whether a value is that of a reader.
@@ -69,8 +66,7 @@ func readerOwner(value string) string {
 
 // makeReader makes one Mutex of the call a reader. The caller holds the world's mu.
 func (k *compositeCall) makeReader(m *mutex) {
-	owner := fmt.Sprintf("reader-%d.p%d.%d", k.client.id, k.cycle.part, m.lock)
-	dropin.Of(m.Mutex).Settings.Generate = nil
+	owner := "reader-" + k.owner(m.lock)
 	redlatch.WithShared()(m.Mutex)
 	redlatch.WithOwner(owner)(m.Mutex)
 	k.client.world.judge.readers[owner] = k

@@ -14,20 +14,20 @@ import (
 )
 
 // A value from WithGenValueFunc can recur in any process, where a late release would delete the new key. The judge tells
-// attempts apart by their values, so simulated values never recur. Some clients do not know that, and the judge checks
-// the order of their acquires and releases. With the drop-in's option, all tries of a call have one value, and are the
-// rounds of one attempt: see markRound.
+// attempts apart by their values, so simulated values never recur. The client does not know that, and the judge checks
+// the order of its acquires and releases. All tries of a call have one value, and are the rounds of one attempt: see
+// markRound.
 
 // hasRecurringValues reports whether addRecurringValues changes the scenario of a seed. The salt is chosen so that the
 // seeds of the tests in this package keep their scenarios.
 func hasRecurringValues(seed uint64) bool { return mix(seed, 0x4ec4)%10 == 0 }
 
-// addRecurringValues makes some clients expect that their values recur. It leaves out the clients that share a Mutex or
+// addRecurringValues gives some clients the drop-in's WithGenValueFunc. It leaves out the clients that share a Mutex or
 // make composite calls, because the judge does not know which of their calls a release belongs to.
 func (g *generator) addRecurringValues(s *scenario) {
 	for i := range s.clients {
 		c := &s.clients[i]
-		c.valuesRecur = g.chance(0.7) && !c.shared && !c.composite
+		c.oneValue = g.chance(0.7) && !c.shared && !c.composite
 	}
 }
 
@@ -47,7 +47,7 @@ type awaitedRequest struct {
 // the end of the request. The caller of either function holds the world's mu.
 func (j *judge) awaitedSent(ctx context.Context, l *link, req pool.Request) (done func(error)) {
 	c, t := l.client, j.tries[req.Value]
-	if !c.spec.valuesRecur || t == nil || (req.Op != pool.Acquire && req.Op != pool.Release) {
+	if !c.spec.oneValue || t == nil || (req.Op != pool.Acquire && req.Op != pool.Release) {
 		return func(error) {}
 	}
 	restores := req.Op == pool.Acquire && t.until != 0 && t.mutex.direct()
@@ -81,8 +81,6 @@ func (j *judge) checkOrder(l *link, t *try, req pool.Request) {
 	allowed := max(1, t.unlockCalls)
 	if t.missedLastRound(l.node) {
 		allowed = 1 + t.unlockCalls
-	} else if t.lastRound().key != noQueueKey && !l.client.spec.oneValue { // a waiting client also gives back split votes
-		allowed += len(t.rounds)
 	}
 	if req.Op == pool.Release && releases >= allowed {
 		j.report(ruleLateRelease, "%s repeats the release of %s on node %d", l.client.name, t.value, l.node)
@@ -94,7 +92,7 @@ func (j *judge) checkOrder(l *link, t *try, req pool.Request) {
 func (t *try) missedLastRound(node int) (missed bool) {
 	for _, a := range t.answers {
 		if a.node == node && a.op == pool.Acquire {
-			missed = t.mutex.client.spec.oneValue && a.round < t.lastRound().key
+			missed = a.round < t.lastRound().key
 		}
 	}
 	return missed
@@ -211,7 +209,7 @@ func (w *world) stopQueuing(m *message) {
 
 // useOneValue turns the client into a drop-in with WithGenValueFunc. The drop-in has only Lock, and counts its tries.
 func (c *clientSpec) useOneValue() {
-	c.oneValue, c.valuesRecur, c.noWait = true, true, false
+	c.dropIn, c.noWait = true, false
 	for _, w := range c.workers {
 		for i := range w.cycles {
 			w.cycles[i].method = byLock

@@ -179,7 +179,7 @@ func (s *scenario) describe(out io.Writer) {
 			{c.timeout > 0, "the timeout is a hard limit"}, {c.setNX, "SetNXOnExtend"},
 			{c.shared, "goroutines share a Mutex"}, {c.shuffle, "shuffled nodes"},
 			{c.withoutQueues, "without wait queues"}, {c.noWait, "WithNoWait"},
-			{c.defaultValues, "default values"}, {c.oneValue, "the drop-in's WithGenValueFunc"}} {
+			{c.dropIn, "the drop-in"}, {c.oneValue, "the drop-in's WithGenValueFunc"}} {
 			if option.enabled {
 				fmt.Fprint(out, ", ", option.name)
 			}

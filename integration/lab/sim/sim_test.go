@@ -2,7 +2,6 @@ package sim
 
 import (
 	"cmp"
-	cryptorand "crypto/rand"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -10,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/owner"
 )
 
 var (
@@ -26,7 +27,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	defaultValues.Reader, cryptorand.Reader = cryptorand.Reader, &defaultValues
+	owner.Process = func() string { return "process" } // the delays of a request depend on its value
 	m.Run()
 }
 

@@ -6,7 +6,7 @@ import (
 	"github.com/redlatch/redlatch/internal/dropin"
 )
 
-// Some seed has a call that an overload moves to the end of the wait queues, which needs default values. Another one has a
+// Some seed has a call that an overload moves to the end of the wait queues. Another one has a
 // call that needs several tries with the drop-in's WithGenValueFunc.
 func TestKindsOfValues(t *testing.T) {
 	var overloaded, oneValue bool
@@ -14,7 +14,7 @@ func TestKindsOfValues(t *testing.T) {
 		for _, attempt := range play(t, generate(seed), nil).world.judge.tries {
 			settings, waited := dropin.Of(attempt.mutex.Mutex).Settings, attempt.lastRound().key
 			overloaded = overloaded || (noQueueKey < waited && waited < 0)
-			oneValue = oneValue || (settings.OneValue && len(attempt.rounds) > 1)
+			oneValue = oneValue || (settings.Generate != nil && len(attempt.rounds) > 1)
 		}
 	}
 	if !overloaded || !oneValue {

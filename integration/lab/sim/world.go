@@ -278,7 +278,6 @@ func (w *world) logEvent(now time.Duration, column, format string, args ...any) 
 
 // legible returns text without the random parts of names and values.
 func legible(text string) string {
-	text = ticketValues.ReplaceAllString(text, ticketOwner)
 	text = defaultParts.ReplaceAllString(text, "#$1")
 	text = bookingNumbers.ReplaceAllString(text, "book")
 	text = readerOwners.ReplaceAllString(text, "$1")

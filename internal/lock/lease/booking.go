@@ -55,10 +55,10 @@ func (l *Lease) book(e Entry) {
 }
 
 // mayBook reports whether a release can acquire the lock for l. A release issues no fencing token, checks no restart guard,
-// admits no reader, and identifies both clients by their values.
+// and admits no reader.
 func (l *Lease) mayBook() bool {
 	k := l.lock
-	plain := !k.Fenced && k.Guard == 0 && !k.Shared && !l.recurs()
+	plain := !k.Fenced && k.Guard == 0 && !k.Shared
 	return plain && k.Nodes.Direct && k.Expiry <= maxBookedExpiry
 }
 

@@ -2,7 +2,6 @@ package line_test
 
 import (
 	"context"
-	"crypto/rand"
 	"slices"
 	"sync"
 	"testing"
@@ -200,7 +199,6 @@ func TestGoroutinesDoNotDependOnTheirGrants(t *testing.T) {
 }
 
 func TestOnlyPlainLocksOnOneServerBook(t *testing.T) {
-	generated := locktest.WithGenValueFunc(func() (string, error) { return rand.Text(), nil })
 	for name, test := range map[string]struct {
 		nodes  int
 		option redlatch.Option
@@ -212,7 +210,7 @@ func TestOnlyPlainLocksOnOneServerBook(t *testing.T) {
 		"the restart guard": {1, redlatch.WithRestartGuard(time.Minute), false},
 		"readers":           {1, redlatch.WithShared(), false},
 		"permits":           {1, redlatch.WithPermits(2), false},
-		"generated values":  {1, generated, false},
+		"generated values":  {1, locktest.WithOneValue(), false},
 		"several servers":   {3, redlatch.WithExpiry(locktest.Expiry), false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -223,7 +221,7 @@ func TestOnlyPlainLocksOnOneServerBook(t *testing.T) {
 				for _, p := range processes {
 					all.Go(func() {
 						for range 3 {
-							w.Must(p.Do(w.Context(), locktest.Name, func(context.Context) error { time.Sleep(handoffTrip); return nil }))
+							w.Must(locktest.Do(w.Context(), p.Locker, locktest.Name, func(context.Context) error { time.Sleep(handoffTrip); return nil }))
 						}
 					})
 				}
@@ -383,6 +381,7 @@ func TestOutdatedGrantIsNoLock(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			locktest.Run(t, 1, func(w *locktest.World) {
+				afterGap()
 				p := newFarProcess(w, test.options...)
 				holder, waiter := bookBehind(w.Context(), w, p)
 				p.link.holdBack()

@@ -17,8 +17,8 @@ import (
 // If the first process in the wait queue has crashed, the second acquires the lock at once.
 func TestCrashedProcessIsSkipped(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-		held := w.Lock(locktest.NoTimers...)
-		all, processes := queueProcesses(w, 4, locktest.NoTimers...)
+		held := w.Lock(locktest.LongExpiry...)
+		all, processes := queueProcesses(w, 4, locktest.LongExpiry...)
 		processes[0].Crash()
 		processes[2].Crash()
 		synctest.Wait()
@@ -41,8 +41,8 @@ func TestUnresponsiveProcessIsSkipped(t *testing.T) {
 		// In the second run, ten clients at the front of the queue hold the lock so briefly that the clients behind
 		// them do not notice that they have moved up.
 		for _, quick := range []int{0, 10} {
-			held := w.Lock(locktest.NoTimers...)
-			all, processes := queueProcesses(w, quick+4, locktest.NoTimers...)
+			held := w.Lock(locktest.LongExpiry...)
+			all, processes := queueProcesses(w, quick+4, locktest.LongExpiry...)
 			for _, g := range all[:quick] {
 				w.Must(held.Unlock(w.Context()))
 				<-g.Done

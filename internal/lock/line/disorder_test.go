@@ -30,7 +30,7 @@ func resendJoin(req pool.Request, a *pool.Answer) { a.Resent = req.Wait && !req.
 // acquireAfterWait makes l wait for the lock and acquire it. The given function runs when the wait has begun.
 func acquireAfterWait(w *locktest.World, l *redlatch.Locker, waiting func()) *redlatch.Mutex {
 	w.Helper()
-	held := w.Lock(locktest.NoTimers...)
+	held := w.Lock(locktest.LongExpiry...)
 	g := w.StartLock(l.NewMutex(locktest.Name))
 	waiting()
 	time.Sleep(2 * time.Second)

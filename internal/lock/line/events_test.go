@@ -66,8 +66,8 @@ func TestEventsOfAShortWait(t *testing.T) {
 // try without joining the wait queues.
 func TestFreeLockAfterContention(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
-		held := w.Lock(locktest.NoTimers...)
-		waiter := w.StartLock(w.NewMutex(locktest.NoTimers...))
+		held := w.Lock(locktest.LongExpiry...)
+		waiter := w.StartLock(w.NewMutex(locktest.LongExpiry...))
 		time.Sleep(time.Second)
 		w.Must(held.Unlock(w.Context()))
 		<-waiter.Done
@@ -75,7 +75,7 @@ func TestFreeLockAfterContention(t *testing.T) {
 		for i := range 3 {
 			var recorder locktest.Recorder
 			w.Faulty[0].ClearRequests()
-			m := w.Lock(append(locktest.NoTimers, redlatch.WithHooks(recorder.Hook))...)
+			m := w.Lock(append(locktest.LongExpiry, redlatch.WithHooks(recorder.Hook))...)
 			synctest.Wait()
 			for _, e := range recorder.Take() {
 				if e.Kind != redlatch.Acquired || e.Waited {
@@ -123,15 +123,16 @@ func TestEventsOfAWaitThatFails(t *testing.T) {
 
 // When Lock polls, it reports the same events as when it waits in a queue.
 func TestEventsOfAPollingLock(t *testing.T) {
+	const pause = time.Second - time.Nanosecond // the middle of the range, rounded down
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		var recorder locktest.Recorder
 		w.Take(w.All()...)
-		polls := w.StartLock(w.NewMutex(locktest.WithOneValue(), redlatch.WithHooks(recorder.Hook), locktest.WithRetryDelay(time.Second)))
+		polls := w.StartLock(w.NewMutex(redlatch.WithPolling(time.Second), locktest.SteadyDelays, redlatch.WithHooks(recorder.Hook)))
 		w.WantEvents(&recorder, redlatch.Event{Kind: redlatch.Waiting, Err: redlatch.ErrTaken})
 		time.Sleep(1500 * time.Millisecond)
 		w.Free()
 		<-polls.Done
-		w.WantEvents(&recorder, redlatch.Event{Kind: redlatch.Acquired, HoldID: 1, Waited: true, Took: 2 * time.Second, Until: time.Now().Add(locktest.Validity)})
+		w.WantEvents(&recorder, redlatch.Event{Kind: redlatch.Acquired, HoldID: 1, Waited: true, Took: 2 * pause, Until: time.Now().Add(locktest.Validity)})
 		w.Must(polls.Unlock(w.Context()))
 		w.WantEvents(&recorder, redlatch.Event{Kind: redlatch.Released, HoldID: 1, Held: 1})
 		w.Take(w.All()...)

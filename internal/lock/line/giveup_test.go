@@ -45,8 +45,9 @@ func TestLockGivesUp(t *testing.T) {
 // By default, Lock waits for 50 to 250 ms between two tries.
 func TestDefaultDelays(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		w.Take(0)
-		m := w.NewMutex(locktest.WithTries(32))
+		w.Lock()
+		w.TakeSent(0)
+		m := w.NewMutex(locktest.DropIn)
 		start := time.Now()
 		w.WantErr(m.Lock(w.Context()), redlatch.ErrTaken)
 		if took := time.Since(start); took < 31*50*time.Millisecond || took > 31*250*time.Millisecond {
@@ -64,7 +65,7 @@ func TestDefaultDelays(t *testing.T) {
 func TestFirstTryDoesNotQueue(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Take(0)
-		w.NewMutex(locktest.WithTries(3)).Lock(w.Context())
+		w.NewMutex(redlatch.WithMaxWait(time.Second)).Lock(w.Context())
 		for i, req := range w.Faulty[0].Requests() {
 			if req.Op == pool.Acquire && req.Wait != (i > 0) {
 				w.Errorf("request %d: got Wait = %v, want it for all but the first", i, req.Wait)
@@ -80,7 +81,7 @@ func TestTriesEndAtEveryPlaceInTheQueue(t *testing.T) {
 		for place := 1; place <= 3; place++ {
 			for _, freed := range []bool{false, true} {
 				w.Take(w.All()...)
-				all, processes := queueProcesses(w, place-1, locktest.NoTimers...)
+				all, processes := queueProcesses(w, place-1, locktest.LongExpiry...)
 				p := w.NewProcess()
 				var tries []int
 				m := p.NewMutex(locktest.Name, locktest.WithTries(4), locktest.WithRetryDelayFunc(func(try int) time.Duration {
@@ -184,12 +185,12 @@ func TestLockWaitsUntilItsContextEnds(t *testing.T) {
 func TestCancelledClientLeavesTheQueues(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		for _, late := range []bool{false, true} {
-			held := w.Lock(locktest.NoTimers...)
+			held := w.Lock(locktest.LongExpiry...)
 			ctx, cancel := context.WithCancel(context.Background())
 			p := w.NewProcess()
-			first := w.StartLockContext(ctx, p.NewMutex(locktest.Name, locktest.NoTimers...))
+			first := w.StartLockContext(ctx, p.NewMutex(locktest.Name, locktest.LongExpiry...))
 			time.Sleep(5 * time.Millisecond)
-			rest, _ := queueProcesses(w, 3, locktest.NoTimers...)
+			rest, _ := queueProcesses(w, 3, locktest.LongExpiry...)
 			if late {
 				for _, link := range p.Links {
 					link.Delay(0, 50*time.Millisecond) // also for notifications
@@ -223,11 +224,11 @@ func TestCancelledClientLeavesTheQueues(t *testing.T) {
 // client.
 func TestHandoffDuringTheLastTry(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-		held := w.Lock(locktest.NoTimers...)
+		held := w.Lock(locktest.LongExpiry...)
 		p := w.NewProcess()
 		first := w.StartLock(p.NewMutex(locktest.Name, locktest.WithTries(2), locktest.WithRetryDelay(time.Second)))
 		time.Sleep(5 * time.Millisecond)
-		rest, _ := queueProcesses(w, 1, locktest.NoTimers...)
+		rest, _ := queueProcesses(w, 1, locktest.LongExpiry...)
 		for _, link := range p.Links {
 			link.Delay(10*time.Millisecond, 10*time.Millisecond)
 		}
@@ -251,10 +252,10 @@ func TestHandoffDuringTheLastTry(t *testing.T) {
 // queue, even if the recovery takes longer than the expiry.
 func TestQueueIsLeftWhenItsNodeRecovers(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
-		held := w.Lock(locktest.NoTimers...)
+		held := w.Lock(locktest.LongExpiry...)
 		p := w.NewProcess()
 		ctx, cancel := context.WithCancel(context.Background())
-		g := w.StartLockContext(ctx, p.NewMutex(locktest.Name, locktest.WithRetryDelay(time.Hour)))
+		g := w.StartLockContext(ctx, p.NewMutex(locktest.Name))
 		time.Sleep(10 * time.Millisecond)
 		p.Links[2].Hang()
 		w.Must(p.NewMutex("another").TryLock(w.Context()))
@@ -272,7 +273,7 @@ func TestQueueIsLeftWhenItsNodeRecovers(t *testing.T) {
 // If Lock gives up while a slow hook is delaying its acquire request, no key and no wait queue entry are left behind.
 func TestUnsentAcquireIsReleased(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
-		held := w.Lock(locktest.NoTimers...)
+		held := w.Lock(locktest.LongExpiry...)
 		p := w.NewProcess()
 		w.FindQueues(p)
 		slow := redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
@@ -320,7 +321,7 @@ func TestWaitEndsDuringARequest(t *testing.T) {
 				faulty.Delay(300*time.Millisecond, 0)
 			}
 		})
-		w.WantErr(w.NewMutex(locktest.WithRetryDelay(time.Second)).Lock(ctx), context.DeadlineExceeded, redlatch.ErrTaken)
+		w.WantErr(w.NewMutex(locktest.SteadyDelays).Lock(ctx), context.DeadlineExceeded, redlatch.ErrTaken)
 	})
 }
 

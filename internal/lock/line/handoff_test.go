@@ -189,7 +189,7 @@ func TestHandoffAmongPollersLeavesTheLockFreeForAMoment(t *testing.T) {
 		w.Faulty[0].FailListen(locktest.ErrDown)
 		moveAway(w, 0)
 		holder := w.Lock()
-		next := w.StartLock(w.NewMutex(locktest.WithRetryDelay(time.Second))) // a random retry could follow a poll at once
+		next := w.StartLock(w.NewMutex(locktest.SteadyDelays)) // a random retry could follow a poll at once
 		time.Sleep(120 * time.Millisecond)
 		for w.Faulty[0].ClearRequests(); len(w.TakeSent(0)) == 0; { // until just after a poll
 			time.Sleep(handoffTrip / 2)

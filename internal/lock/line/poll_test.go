@@ -28,7 +28,7 @@ func withoutNotifications(p pool.Pool) pool.Pool {
 // A client that receives no notifications keeps its place in the wait queues, and polls. It therefore acquires the lock
 // soon after the release. If the nodes do not support wait queues, it acquires the lock after its retry delay.
 func TestHandoffWithoutNotifications(t *testing.T) {
-	const delay = 70 * time.Millisecond
+	const delay = locktest.SteadyDelay
 	refused := func(err error) func(w *locktest.World, p *locktest.Process) {
 		return func(w *locktest.World, p *locktest.Process) {
 			for _, link := range p.Links {
@@ -52,7 +52,7 @@ func TestHandoffWithoutNotifications(t *testing.T) {
 	}{
 		{"broken subscription", 26 * time.Millisecond, refused(locktest.ErrDown)},
 		{"refused subscription", 26 * time.Millisecond, refused(pool.ErrNoNotifications)},
-		{"lost notifications", delay, func(w *locktest.World, p *locktest.Process) {
+		{"lost notifications", 250 * time.Millisecond, func(w *locktest.World, p *locktest.Process) {
 			for _, link := range p.Links {
 				link.DropNotifications(true)
 			}
@@ -66,7 +66,7 @@ func TestHandoffWithoutNotifications(t *testing.T) {
 					held := w.Lock()
 					p := w.NewProcess()
 					test.make(w, p)
-					g := w.StartLock(p.NewMutex(locktest.Name, locktest.WithRetryDelay(delay)))
+					g := w.StartLock(p.NewMutex(locktest.Name, locktest.SteadyDelays))
 					time.Sleep(500*time.Millisecond + 10*time.Microsecond)
 					start := time.Now()
 					w.Must(held.Unlock(w.Context()))
@@ -93,7 +93,7 @@ func TestHandoffWithNotificationsOfAMinority(t *testing.T) {
 		p.Links[0].DropNotifications(true)
 		p.Links[1].FailListen(pool.ErrNoNotifications)
 		p.Links[2].FailListen(pool.ErrNoNotifications)
-		g := w.StartLock(p.NewMutex(locktest.Name, locktest.NoTimers...))
+		g := w.StartLock(p.NewMutex(locktest.Name, locktest.LongExpiry...))
 		time.Sleep(time.Second + 10*time.Microsecond)
 		start := time.Now()
 		w.Must(held.Unlock(w.Context()))
@@ -107,11 +107,11 @@ func TestHandoffWithNotificationsOfAMinority(t *testing.T) {
 // If only one node notifies a waiting client, the client sends a request to all nodes a moment later.
 func TestHandoffWithOneNotification(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
-		held := w.Lock(locktest.NoTimers...)
+		held := w.Lock(locktest.LongExpiry...)
 		p := w.NewProcess()
 		p.Links[1].DropNotifications(true)
 		p.Links[2].DropNotifications(true)
-		g := w.StartLock(p.NewMutex(locktest.Name, locktest.NoTimers...))
+		g := w.StartLock(p.NewMutex(locktest.Name, locktest.LongExpiry...))
 		time.Sleep(time.Second)
 		w.WantDuration(time.Millisecond, func() {
 			w.Must(held.Unlock(w.Context()))
@@ -124,7 +124,7 @@ func TestHandoffWithOneNotification(t *testing.T) {
 // holder's time, but at least 1 ms and at most 50 ms. The second client polls four times less often.
 func TestPolling(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-		held := w.Lock(locktest.NoTimers...)
+		held := w.Lock(locktest.LongExpiry...)
 		all := make([]*locktest.Waiter, 2)
 		var mu sync.Mutex
 		asked := make([][]time.Duration, 2) // guarded by mu
@@ -142,14 +142,14 @@ func TestPolling(t *testing.T) {
 				}))
 			}
 			l := redlatch.New(pools...)
-			all[i] = w.StartLock(l.NewMutex(locktest.Name, locktest.WithRetryDelay(700*time.Millisecond)))
+			all[i] = w.StartLock(l.NewMutex(locktest.Name, locktest.SteadyDelays))
 		}
 		time.Sleep(2100*time.Millisecond + time.Millisecond/2)
 		mu.Lock()
 		last := time.Duration(0)
 		for _, at := range asked[0][2:] {
 			least, most := max(last/20, time.Millisecond), min(max(last/20, time.Millisecond), 50*time.Millisecond)
-			if step := at - last; step > most+time.Microsecond || step < min(least, most) && at%(700*time.Millisecond) != 0 {
+			if step := at - last; step > most+time.Microsecond || step < min(least, most) && at%locktest.SteadyDelay != 0 {
 				w.Errorf("at %v the first client asks after %v, want %v", at, step, most)
 			}
 			last = at

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -25,7 +26,7 @@ func TestGoroutinesAcquireInOrder(t *testing.T) {
 			first := w.Lock()
 			var all []*locktest.Waiter
 			for i := range waiters {
-				all = append(all, w.StartLock(w.NewMutex(locktest.WithRetryDelay(time.Hour), redlatch.WithExpiry(time.Duration(i+8)*time.Second))))
+				all = append(all, w.StartLock(w.NewMutex(redlatch.WithExpiry(time.Duration(i+8)*time.Second))))
 				time.Sleep(time.Millisecond)
 			}
 			time.Sleep(20 * time.Millisecond)
@@ -81,7 +82,7 @@ func TestGoroutinesThatShareAMutexAcquireInOrder(t *testing.T) {
 // the nodes.
 func TestQueuedGoroutineUsesUpItsTries(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-		w.Take(w.All()...)
+		held := w.Lock(locktest.LongExpiry...)
 		first := w.StartLock(w.NewMutex(locktest.WithRetryDelay(time.Hour)))
 		var tries []int
 		delay := locktest.WithRetryDelayFunc(func(try int) time.Duration {
@@ -94,9 +95,7 @@ func TestQueuedGoroutineUsesUpItsTries(t *testing.T) {
 		if want := []int{1, 2, 3}; !slices.Equal(tries, want) {
 			w.Errorf("the delay function was called with %v, want %v", tries, want)
 		}
-		time.AfterFunc(6*time.Second-time.Millisecond, func() {
-			w.Free()
-		})
+		time.AfterFunc(6*time.Second-time.Millisecond, func() { deleteKey(w, held.Value()) })
 		m := w.NewMutex(locktest.WithTries(4), delay)
 		w.WantDuration(6*time.Second, func() { w.Must(m.Lock(w.Context())) })
 		if first.Returned() {
@@ -138,7 +137,7 @@ func TestQueuedGoroutineWithoutRetryDelay(t *testing.T) {
 		first := w.StartLock(w.NewMutex())
 		m := w.NewMutex(locktest.WithTries(32), locktest.WithRetryDelay(0))
 		w.WantDuration(31*time.Millisecond, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrTaken) })
-		second := w.StartLock(w.NewMutex(locktest.WithRetryDelay(-1)))
+		second := w.StartLock(w.NewMutex(locktest.WithTries(math.MaxInt), locktest.WithRetryDelay(-1)))
 		time.Sleep(time.Second + time.Millisecond/2) // between two tries: the first in line would ask without any pause
 		w.Must(held.Unlock(w.Context()))
 		w.WantHolder([]*locktest.Waiter{first, second}, 0)
@@ -152,14 +151,13 @@ func TestQueuedGoroutineWithoutRetryDelay(t *testing.T) {
 // next goroutine then takes its place at once.
 func TestCancelledGoroutineLeavesTheQueue(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-		options := []redlatch.Option{locktest.WithRetryDelay(time.Hour)}
 		held := w.Lock(redlatch.WithExpiry(time.Hour))
 		ctx, cancel := context.WithCancel(context.Background())
 		var all []*locktest.Waiter
 		for range 4 {
-			all = append(all, w.StartLockContext(ctx, w.NewMutex(options...)))
+			all = append(all, w.StartLockContext(ctx, w.NewMutex()))
 		}
-		last := w.StartLock(w.NewMutex(options...))
+		last := w.StartLock(w.NewMutex())
 		time.Sleep(time.Second)
 		w.WantDuration(0, func() {
 			cancel()
@@ -307,7 +305,7 @@ func TestContendedLockIsQueuedForAtOnce(t *testing.T) {
 		want := func(what string, waits bool) {
 			w.Helper()
 			w.Faulty[0].ClearRequests()
-			m := w.NewMutex(locktest.NoTimers...)
+			m := w.NewMutex(locktest.LongExpiry...)
 			w.Must(m.Lock(w.Context()))
 			synctest.Wait()
 			for _, req := range w.Faulty[0].Requests() {
@@ -320,10 +318,10 @@ func TestContendedLockIsQueuedForAtOnce(t *testing.T) {
 		}
 		want("at first", false)
 		want("again", false)
-		held := w.Lock(locktest.NoTimers...)
+		held := w.Lock(locktest.LongExpiry...)
 		synctest.Wait()
 		w.TakeSent(0)
-		local := w.QueueGoroutines(w.Locker, 3, locktest.NoTimers...)
+		local := w.QueueGoroutines(w.Locker, 3, locktest.LongExpiry...)
 		time.Sleep(time.Second)
 		w.Must(held.Unlock(w.Context()))
 		for _, g := range local {

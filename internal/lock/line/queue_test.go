@@ -9,6 +9,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // queueProcesses makes n new processes wait for the lock, one after the other. It returns when each process has learned
@@ -28,8 +29,8 @@ func queueProcesses(w *locktest.World, n int, options ...redlatch.Option) (all [
 func TestLongestWaitingClientAcquiresFirst(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3, 5}, func(w *locktest.World) {
 		for _, waiters := range []int{2, 20} {
-			held := w.Lock(locktest.NoTimers...)
-			all, processes := queueProcesses(w, waiters, locktest.NoTimers...)
+			held := w.Lock(locktest.LongExpiry...)
+			all, processes := queueProcesses(w, waiters, locktest.LongExpiry...)
 			for i, g := range all {
 				for _, p := range processes {
 					for _, link := range p.Links {
@@ -67,8 +68,8 @@ func TestHandoffTime(t *testing.T) {
 		for _, link := range append(w.Faulty, p.Links...) {
 			link.Delay(requestDelay, answerDelay)
 		}
-		held := w.Lock(locktest.NoTimers...)
-		g := w.StartLock(p.NewMutex(locktest.Name, locktest.NoTimers...))
+		held := w.Lock(locktest.LongExpiry...)
+		g := w.StartLock(p.NewMutex(locktest.Name, locktest.LongExpiry...))
 		time.Sleep(time.Second)
 		start := time.Now()
 		go held.Unlock(w.Context())
@@ -84,9 +85,9 @@ func TestHandoffTime(t *testing.T) {
 // answers.
 func TestUntilAfterAHandoff(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-		held := w.Lock(locktest.NoTimers...)
+		held := w.Lock(locktest.LongExpiry...)
 		p := w.NewProcess()
-		g := w.StartLock(p.NewMutex(locktest.Name, locktest.WithRetryDelay(time.Hour)))
+		g := w.StartLock(p.NewMutex(locktest.Name))
 		time.Sleep(10 * time.Millisecond)
 		for _, link := range p.Links {
 			link.Delay(30*time.Millisecond, 50*time.Millisecond)
@@ -106,14 +107,14 @@ func TestUntilAfterAHandoff(t *testing.T) {
 // Clients wait in the order in which they called Lock, however long their first try takes.
 func TestQueueIsOrderedByTheTimeOfTheCall(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-		held := w.Lock(locktest.NoTimers...)
+		held := w.Lock(locktest.LongExpiry...)
 		p := w.NewProcess()
 		for _, link := range p.Links {
 			link.Delay(20*time.Millisecond, 20*time.Millisecond)
 		}
-		all := []*locktest.Waiter{w.StartLock(p.NewMutex(locktest.Name, locktest.NoTimers...))}
+		all := []*locktest.Waiter{w.StartLock(p.NewMutex(locktest.Name, locktest.LongExpiry...))}
 		time.Sleep(25 * time.Millisecond) // the nodes have received the first request, and the client has no answer yet
-		all = append(all, w.StartLock(w.NewProcess().NewMutex(locktest.Name, locktest.NoTimers...)))
+		all = append(all, w.StartLock(w.NewProcess().NewMutex(locktest.Name, locktest.LongExpiry...)))
 		time.Sleep(time.Second)
 		w.Must(held.Unlock(w.Context()))
 		<-all[0].Done
@@ -136,7 +137,7 @@ func TestQueuesInDifferentOrder(t *testing.T) {
 			for k, link := range p.Links {
 				link.Delay(time.Duration(1+4*((k+i)%2))*time.Millisecond, time.Millisecond)
 			}
-			all = append(all, w.StartLock(p.NewMutex(locktest.Name, locktest.WithRetryDelay(time.Hour))))
+			all = append(all, w.StartLock(p.NewMutex(locktest.Name)))
 			processes = append(processes, p)
 		}
 		time.Sleep(time.Second)
@@ -161,24 +162,21 @@ func TestQueuesInDifferentOrder(t *testing.T) {
 // A waiting client keeps using the same value if one node is slower than the others.
 func TestWaitWithASlowNode(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
-		held := w.Lock(locktest.NoTimers...)
+		held := w.Lock(locktest.LongExpiry...)
 		p := w.NewProcess()
 		w.FindQueues(p)
 		for _, link := range p.Links {
 			link.FailListen(locktest.ErrDown)
 		}
 		p.Links[2].Delay(100*time.Millisecond, 100*time.Millisecond)
-		generated := 0
-		g := w.StartLock(p.NewMutex(locktest.Name, locktest.WithGenValueFunc(func() (string, error) {
-			generated++
-			return string(rune('a' + generated)), nil
-		})))
+		p.Links[0].ClearRequests()
+		g := w.StartLock(p.NewMutex(locktest.Name))
 		time.Sleep(time.Second)
 		w.Must(held.Unlock(w.Context()))
 		<-g.Done
 		w.Must(g.Err)
-		if generated != 1 {
-			w.Errorf("%d values were generated, want 1", generated)
+		if values := acquiredValues(p.Links[0]); values != 1 {
+			w.Errorf("the client has used %d values, want 1", values)
 		}
 		w.Must(g.Unlock(w.Context()))
 		time.Sleep(time.Second)
@@ -187,14 +185,25 @@ func TestWaitWithASlowNode(t *testing.T) {
 	})
 }
 
+// acquiredValues returns how many values the recorded acquires of a link have.
+func acquiredValues(link *pooltest.Faulty) int {
+	values := make(map[string]bool)
+	for _, req := range link.Requests() {
+		if req.Op == pool.Acquire {
+			values[req.Value] = true
+		}
+	}
+	return len(values)
+}
+
 // If a client is notified, but its acquire is not answered, it asks again and acquires the lock.
 func TestUnansweredAcquireAfterAHandoff(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		held := w.Lock(locktest.NoTimers...)
+		held := w.Lock(locktest.LongExpiry...)
 		p := w.NewProcess()
-		first := w.StartLock(p.NewMutex(locktest.Name, locktest.WithRetryDelay(time.Hour)))
+		first := w.StartLock(p.NewMutex(locktest.Name))
 		time.Sleep(5 * time.Millisecond)
-		rest, _ := queueProcesses(w, 1, locktest.NoTimers...)
+		rest, _ := queueProcesses(w, 1, locktest.LongExpiry...)
 		p.Links[0].LoseReplies(1)
 		start := time.Now()
 		w.Must(held.Unlock(w.Context()))
@@ -217,7 +226,7 @@ func TestLockWhenOneOfTwoExpires(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Take(1, 2)
 		w.Nodes[1].Ask(context.Background(), pool.Request{Op: pool.Extend, Name: locktest.Name, Value: "another", Expiry: time.Second})
-		w.WantDuration(time.Second+time.Millisecond, func() { w.Must(w.NewMutex(locktest.NoTimers...).Lock(w.Context())) })
+		w.WantDuration(time.Second+time.Millisecond, func() { w.Must(w.NewMutex(locktest.LongExpiry...).Lock(w.Context())) })
 	})
 }
 
@@ -229,7 +238,7 @@ func TestHolderThatNeverUnlocks(t *testing.T) {
 			held := w.Lock()
 			end := time.Now().Add(locktest.Expiry)
 			time.Sleep(300 * time.Microsecond) // the nodes report whole milliseconds
-			all, _ := queueProcesses(w, 3, locktest.WithRetryDelay(time.Hour))
+			all, _ := queueProcesses(w, 3)
 			if extended > 0 {
 				time.Sleep(time.Until(end.Add(extended - locktest.Expiry)))
 				w.Must(held.Extend(w.Context()))
@@ -255,17 +264,17 @@ func TestHolderThatNeverUnlocks(t *testing.T) {
 }
 
 // If the holder does not use wait queues, and only deletes its key, the first client in the queue acquires the lock
-// within a retry delay.
+// within the longest retry delay.
 func TestHolderWithoutQueue(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3, 5}, func(w *locktest.World) {
 		w.Take(w.All()...)
-		all, _ := queueProcesses(w, 3, locktest.WithRetryDelay(70*time.Millisecond))
+		all, _ := queueProcesses(w, 3)
 		time.Sleep(time.Second)
 		w.Free()
 		start := time.Now()
 		<-all[0].Done
-		if took := time.Since(start); took > 70*time.Millisecond {
-			w.Errorf("the handoff took %v, want at most 70ms", took)
+		if took := time.Since(start); took > 250*time.Millisecond {
+			w.Errorf("the handoff took %v, want at most 250ms", took)
 		}
 		w.WantHolder(all, 0)
 		w.Must(all[0].Unlock(w.Context()))
@@ -280,11 +289,11 @@ func TestWaitingForAJointConfiguration(t *testing.T) {
 		_, other, _ := w.Upgrade()
 		held := joint.NewMutex(locktest.Name)
 		w.Must(held.Lock(w.Context()))
-		all := []*locktest.Waiter{w.StartLock(other.NewMutex(locktest.Name, locktest.NoTimers...))}
+		all := []*locktest.Waiter{w.StartLock(other.NewMutex(locktest.Name, locktest.LongExpiry...))}
 		time.Sleep(10 * time.Millisecond)
 		w.Must(held.Unlock(w.Context()))
 		w.WantDuration(0, func() { w.WantHolder(all, 0) })
-		all = []*locktest.Waiter{w.StartLock(old.NewMutex(locktest.Name, locktest.NoTimers...)), w.StartLock(next.NewMutex(locktest.Name)), all[0]}
+		all = []*locktest.Waiter{w.StartLock(old.NewMutex(locktest.Name, locktest.LongExpiry...)), w.StartLock(next.NewMutex(locktest.Name)), all[0]}
 		time.Sleep(10 * time.Millisecond)
 		w.Must(all[2].Unlock(w.Context()))
 		w.WantDuration(0, func() { w.WantHolder(all[:1], 0) })
@@ -302,7 +311,7 @@ func TestWaitingForAJointConfiguration(t *testing.T) {
 func TestNextClientIsReportedBySeveralNodes(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		w.Take(w.All()...)
-		w.WantErr(w.NewMutex(locktest.WithTries(2)).Lock(w.Context()), redlatch.ErrTaken)
+		w.WantErr(w.NewMutex(redlatch.WithMaxWait(time.Second)).Lock(w.Context()), redlatch.ErrTaken)
 		asked := slices.ContainsFunc(w.Faulty[0].Requests(), func(req pool.Request) bool { return req.ReportNext })
 		if asked != (len(w.Nodes) > 1) {
 			w.Errorf("the client has asked for the next client in the queue: %v", asked)

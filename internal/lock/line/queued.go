@@ -111,9 +111,7 @@ func (q *queued) findHolder(ctx context.Context) (done bool, failure *lease.Fail
 	if !q.waitOutGap(ctx) {
 		return true, q.call.giveUp(ctx, q.membership.lastFailure())
 	}
-	if failure := q.call.newLease(); failure != nil {
-		return true, failure
-	}
+	q.call.newLease()
 	switch o := q.call.acquire(ctx, lease.Try{Explain: true}); {
 	case o.Won:
 		return true, nil
@@ -149,9 +147,7 @@ func (q *queued) ask(ctx context.Context) *lease.Failure {
 		return q.call.giveUp(ctx, q.membership.lastFailure())
 	}
 	if q.active == nil {
-		if failure := q.call.newLease(); failure != nil {
-			return failure
-		}
+		q.call.newLease()
 		q.active = q.call.lease
 	}
 	q.inbox.listen(ctx, q.active.Value()) // before the request, so that no notification is missed
@@ -189,7 +185,7 @@ func (q *queued) entry() lease.Entry {
 	if !q.inbox.hasNotices() { // a notification usually means a new turn
 		e.Turn = q.heldFor(time.Now())
 	}
-	if e.Waited >= pool.Overdue && !q.redsync.keepsDelays() {
+	if e.Waited >= pool.Overdue && !q.rules.CustomDelays {
 		e.PollsWithin = q.pollDelay(time.Now()) + 2*q.last.Elapsed + pollSlack
 	}
 	return e
@@ -211,7 +207,7 @@ func (q *queued) observe(ctx context.Context, entry lease.Entry) {
 		q.holder = holder
 		q.holderSince = q.view.at
 	}
-	if q.view.hears() || !q.redsync.keepsDelays() { // a call that listens polls only after silent releases
+	if q.view.hears() || !q.rules.CustomDelays { // a call that listens polls only after silent releases
 		q.view.pollEvery(q.pollDelay(q.view.at))
 	}
 }

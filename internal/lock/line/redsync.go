@@ -19,13 +19,10 @@ type compat struct {
 	rules *waitRules
 }
 
-// keepsDelays reports whether a call that the nodes cannot notify polls only after the user's delays.
-func (c compat) keepsDelays() bool { return c.rules.YieldsToPollers && c.rules.CustomDelays }
-
 // avoidsQueues reports whether a call waits exactly as redsync does: beside clients that only poll, or if the nodes refuse
-// notifications to a call that keeps its delays. In a queue, such a call would leave the lock idle during each delay.
+// notifications to a call with the user's delays. In a queue, such a call would leave the lock idle during each delay.
 func (c compat) avoidsQueues() bool {
-	return (c.rules.YieldsToPollers && c.besidePoller()) || (c.keepsDelays() && c.line.subscriptions.refused())
+	return (c.rules.YieldsToPollers && c.besidePoller()) || (c.rules.CustomDelays && c.line.subscriptions.refused())
 }
 
 // stallStep is the shortest silence that counts as a stall, and the time by which a stall puts off a try.

@@ -9,19 +9,12 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 )
 
-// sharing is an option that gives a mutex the settings that the drop-in replacement for redsync uses.
-var sharing = locktest.Redsync(func(s *dropin.Settings) { s.Shares, s.Tries = true, 32 })
-
 // polling is an option that makes a mutex poll and use the same kind of values as redsync.
-var polling = locktest.Redsync(func(s *dropin.Settings) {
-	s.Tries, s.OneValue = 32, true
-	s.Generate = func() (string, error) { return rand.Text()[:22] + "==", nil }
-})
+var polling = locktest.WithGenValueFunc(func() (string, error) { return rand.Text()[:22] + "==", nil })
 
 func withQueues(p pool.Pool) pool.Pool { return p }
 
@@ -89,7 +82,7 @@ func TestPollingClientsAcquireTheLock(t *testing.T) {
 				const minutes = 1
 				now := time.Now()
 				f := &programStarter{w, now, now.Add(minutes * time.Minute)}
-				old, others := f.start(test.polling, withoutQueues, polling), f.start(8-test.polling, withQueues, sharing)
+				old, others := f.start(test.polling, withoutQueues, polling), f.start(8-test.polling, withQueues, locktest.DropIn)
 				time.Sleep((minutes + 1) * time.Minute)
 				synctest.Wait()
 				// The clients poll at random times, so their shares differ. A starved client gets the lock only once.
@@ -107,7 +100,7 @@ func TestRedsyncHasItsShareBesideTheDropIn(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		now := time.Now()
 		f := &programStarter{w, now.Add(5 * time.Second), now.Add(65 * time.Second)}
-		old, others := f.start(4, withoutQueues, polling), f.start(4, withQueues, sharing)
+		old, others := f.start(4, withoutQueues, polling), f.start(4, withQueues, locktest.DropIn)
 		time.Sleep(2 * time.Minute)
 		synctest.Wait()
 		if got, want := turns(old), turns(others)/5; got < want {
@@ -138,7 +131,7 @@ func TestDefaultCallsShareWithRedsync(t *testing.T) {
 func TestCallPollsBehindRedsync(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		old := w.Lock(polling)
-		g := w.StartLock(w.NewProcess().NewMutex(locktest.Name, locktest.NoTimers...))
+		g := w.StartLock(w.NewProcess().NewMutex(locktest.Name, locktest.LongExpiry...))
 		time.Sleep(100 * time.Millisecond)
 		if _, err := w.Nodes[0].Ask(w.Context(), pool.Request{Op: pool.Release, Name: locktest.Name, Value: old.Value()}); err != nil {
 			w.Fatal(err)
@@ -153,7 +146,7 @@ func TestRedsyncHolderDelaysNoOtherLock(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		const hold = 5 * time.Millisecond
 		waitBehind := func(name string, option redlatch.Option) time.Duration {
-			holder, waiter := w.Locker.NewMutex(name, option), w.Locker.NewMutex(name, sharing)
+			holder, waiter := w.Locker.NewMutex(name, option), w.Locker.NewMutex(name, locktest.DropIn)
 			w.Must(holder.Lock(w.Context()))
 			time.AfterFunc(hold, func() { w.Must(holder.Unlock(w.Context())) })
 			start := time.Now()
@@ -164,7 +157,7 @@ func TestRedsyncHolderDelaysNoOtherLock(t *testing.T) {
 		time.Sleep(200 * time.Millisecond) // the test fits between two gaps
 		waitBehind(locktest.Name, polling)
 		for i := range 300 {
-			if took := waitBehind(fmt.Sprint("order:", i), sharing); took > hold+time.Millisecond {
+			if took := waitBehind(fmt.Sprint("order:", i), locktest.DropIn); took > hold+time.Millisecond {
 				w.Fatalf("lock %d: got a wait of %v, want %v", i, took, hold)
 			}
 		}
@@ -194,7 +187,7 @@ func TestQueueReturnsAfterPollingClients(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		now := time.Now()
 		(&programStarter{w, now, now.Add(20 * time.Second)}).start(1, withoutQueues, polling)
-		all := (&programStarter{w, now.Add(2 * time.Minute), now.Add(3 * time.Minute)}).start(8, withQueues, sharing)
+		all := (&programStarter{w, now.Add(2 * time.Minute), now.Add(3 * time.Minute)}).start(8, withQueues, locktest.DropIn)
 		time.Sleep(4 * time.Minute)
 		synctest.Wait()
 		for _, p := range all {
@@ -209,7 +202,7 @@ func TestQueueReturnsAfterPollingClients(t *testing.T) {
 // 2.5 s. It also leaves the lock free for a minute after a client that only polls has held it.
 func TestUnlockSharesTheLock(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		m := w.NewMutex(sharing)
+		m := w.NewMutex(locktest.DropIn)
 		check := func(when string, want bool) {
 			t.Helper()
 			w.Must(m.Lock(w.Context()))
@@ -249,7 +242,7 @@ func TestSplitVoteLeavesNoKeysInAGap(t *testing.T) {
 				w.Must(third.Lock(w.Context()))
 				untilGap()
 				time.Sleep(start)
-				waiter := w.StartLock(w.NewMutex(sharing))
+				waiter := w.StartLock(w.NewMutex(locktest.DropIn))
 				time.Sleep(20 * time.Millisecond)
 				w.WantKeys("", "", second.Value(), third.Value())
 				w.Must(second.Unlock(w.Context()))
@@ -263,9 +256,9 @@ func TestSplitVoteLeavesNoKeysInAGap(t *testing.T) {
 // The process has just waited for this lock, and has released it during a gap. No other client wants the lock.
 func TestNoPauseBeforeAFreeLock(t *testing.T) {
 	for name, test := range map[string]struct{ holder, caller []redlatch.Option }{
-		"after a wait": {nil, []redlatch.Option{sharing}},
-		"own values":   {nil, []redlatch.Option{sharing, polling}},
-		"rollout":      {[]redlatch.Option{polling}, []redlatch.Option{sharing}},
+		"after a wait": {nil, []redlatch.Option{locktest.DropIn}},
+		"own values":   {nil, []redlatch.Option{locktest.DropIn, polling}},
+		"rollout":      {[]redlatch.Option{polling}, []redlatch.Option{locktest.DropIn}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
@@ -290,7 +283,7 @@ func TestPollsKeepTheUsersDelays(t *testing.T) {
 				faulty.FailListen(reason)
 			}
 			time.Sleep(time.Second)
-			m := w.NewMutex(sharing, locktest.WithTries(tries), locktest.WithRetryDelay(delay))
+			m := w.NewMutex(locktest.WithTries(tries), locktest.WithRetryDelay(delay))
 			w.WantDuration((tries-1)*delay, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrTaken) })
 			if got, most := len(w.TakeSent(0)), tries+2; got > most { // one request joins the queue, and one leaves it
 				w.Errorf("%v: got %d requests, want at most %d", reason, got, most)

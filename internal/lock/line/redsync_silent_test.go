@@ -59,7 +59,7 @@ func silentTurn(w *locktest.World, options ...redlatch.Option) time.Duration {
 // wantPolls checks that a call notices a silent release with its next poll.
 func wantPolls(w *locktest.World) {
 	w.Helper()
-	if got, want := silentTurn(w, sharing), 11*time.Millisecond; got != want {
+	if got, want := silentTurn(w, locktest.DropIn), 11*time.Millisecond; got != want {
 		w.Errorf("got a wait of %v, want %v", got, want)
 	}
 }
@@ -67,7 +67,7 @@ func wantPolls(w *locktest.World) {
 // wantNoPolls checks that a call misses a silent release for at least the shortest retry delay.
 func wantNoPolls(w *locktest.World) {
 	w.Helper()
-	if got, least := silentTurn(w, sharing), 50*time.Millisecond; got < least {
+	if got, least := silentTurn(w, locktest.DropIn), 50*time.Millisecond; got < least {
 		w.Errorf("got a wait of %v, want at least %v", got, least)
 	}
 }
@@ -76,7 +76,7 @@ func wantNoPolls(w *locktest.World) {
 func healthyTurn(w *locktest.World) {
 	afterGap()
 	holder := holdElsewhere(w)
-	g := w.StartLock(w.NewMutex(sharing))
+	g := w.StartLock(w.NewMutex(locktest.DropIn))
 	time.Sleep(silentHold)
 	w.Must(holder.Unlock(w.Context()))
 	finishTurn(w, g)
@@ -112,7 +112,7 @@ func TestSilentReleasesOfALockWithAShortExpiry(t *testing.T) {
 		for range 2 {
 			afterGap()
 			holder := holdElsewhere(w, short)
-			g := w.StartLock(w.NewMutex(sharing, short, locktest.WithRetryDelay(100*time.Millisecond)))
+			g := w.StartLock(w.NewMutex(locktest.DropIn, short, locktest.WithRetryDelay(100*time.Millisecond)))
 			time.Sleep(silentHold)
 			deleteKey(w, holder.Value())
 			finishTurn(w, g)
@@ -127,7 +127,7 @@ func TestSilentReleasesOnASlowServer(t *testing.T) {
 		for range 2 {
 			afterGap()
 			holder := holdElsewhere(w)
-			g := w.StartLock(w.NewMutex(sharing))
+			g := w.StartLock(w.NewMutex(locktest.DropIn))
 			time.Sleep(silentHold)
 			delayAll(w, pool.Reservation+silentHold, 0)
 			deleteKey(w, holder.Value())
@@ -143,7 +143,7 @@ func TestSilentReleasesOnASlowServer(t *testing.T) {
 // stays in the wait queue of that node.
 func leaveWinnerInQueue(w *locktest.World, lost int) {
 	holder := holdElsewhere(w)
-	winner := w.StartLock(w.NewProcess().NewMutex(locktest.Name, sharing))
+	winner := w.StartLock(w.NewProcess().NewMutex(locktest.Name, locktest.DropIn))
 	for i, node := range w.Nodes {
 		if i != lost {
 			_, err := node.Ask(w.Context(), pool.Request{Op: pool.Release, Name: locktest.Name, Value: holder.Value()})
@@ -168,7 +168,7 @@ func TestSilentReleasesBehindTheWinnersOfSplitVotes(t *testing.T) {
 				leaveWinnerInQueue(w, node)
 			}
 			holder := holdElsewhere(w)
-			g := w.StartLock(w.NewMutex(sharing))
+			g := w.StartLock(w.NewMutex(locktest.DropIn))
 			time.Sleep(hold)
 			deleteKey(w, holder.Value())
 			waits = append(waits, finishTurn(w, g))
@@ -230,7 +230,7 @@ func delayAll(w *locktest.World, request, answer time.Duration) {
 func TestHandoffWithALateNotificationIsNotSilent(t *testing.T) {
 	wantNoSuspicion(t, []int{1, 3}, func(w *locktest.World) {
 		holder := holdElsewhere(w)
-		g := w.StartLock(w.NewMutex(sharing, locktest.WithRetryDelay(time.Second)))
+		g := w.StartLock(w.NewMutex(locktest.WithRetryDelay(time.Second)))
 		time.Sleep(pool.Reservation)
 		delayAll(w, 0, pool.Reservation+silentHold)
 		w.Must(holder.Unlock(w.Context()))
@@ -242,9 +242,9 @@ func TestHandoffWithALateNotificationIsNotSilent(t *testing.T) {
 
 func TestHandoffWithinAProcessIsNotSilent(t *testing.T) {
 	wantNoSuspicion(t, []int{1, 3}, func(w *locktest.World) {
-		holder := w.Lock(sharing)
+		holder := w.Lock(locktest.DropIn)
 		synctest.Wait()
-		g := w.StartLock(w.NewMutex(sharing))
+		g := w.StartLock(w.NewMutex(locktest.DropIn))
 		time.Sleep(silentHold)
 		w.Must(holder.Unlock(w.Context()))
 		finishTurn(w, g)
@@ -254,7 +254,7 @@ func TestHandoffWithinAProcessIsNotSilent(t *testing.T) {
 func TestFreeLockIsNotSilent(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		wantNoPolls(w) // after a wait, the next call begins with a request for the wait queues
-		finishTurn(w, w.StartLock(w.NewMutex(sharing)))
+		finishTurn(w, w.StartLock(w.NewMutex(locktest.DropIn)))
 		wantNoPolls(w)
 	})
 }
@@ -263,14 +263,14 @@ func TestFreeLockIsNotSilent(t *testing.T) {
 func TestExpiryIsNotSilent(t *testing.T) {
 	wantNoSuspicion(t, []int{1, 3}, func(w *locktest.World) {
 		holdElsewhere(w, redlatch.WithExpiry(500*time.Millisecond))
-		finishTurn(w, w.StartLock(w.NewMutex(sharing, locktest.WithRetryDelay(100*time.Millisecond))))
+		finishTurn(w, w.StartLock(w.NewMutex(locktest.WithRetryDelay(100*time.Millisecond))))
 	})
 }
 
 func TestExpiryAfterAnExtensionIsNotSilent(t *testing.T) {
 	wantNoSuspicion(t, []int{1, 3}, func(w *locktest.World) {
 		holder := holdElsewhere(w, redlatch.WithExpiry(600*time.Millisecond))
-		g := w.StartLock(w.NewMutex(sharing))
+		g := w.StartLock(w.NewMutex(locktest.DropIn))
 		time.Sleep(400 * time.Millisecond)
 		w.Must(holder.Extend(w.Context()))
 		finishTurn(w, g)
@@ -295,7 +295,7 @@ func TestExpiryWithoutAKnownTTLIsNotSilent(t *testing.T) {
 		for range 2 {
 			afterGap()
 			holdElsewhere(w, redlatch.WithExpiry(600*time.Millisecond))
-			finishTurn(w, w.StartLock(w.NewMutex(sharing)))
+			finishTurn(w, w.StartLock(w.NewMutex(locktest.DropIn)))
 		}
 		wantNoPolls(w)
 	})
@@ -303,8 +303,8 @@ func TestExpiryWithoutAKnownTTLIsNotSilent(t *testing.T) {
 
 func TestGapIsNotSilent(t *testing.T) {
 	wantNoSuspicion(t, []int{1, 3}, func(w *locktest.World) {
-		holder := holdElsewhere(w, sharing)
-		g := w.StartLock(w.NewMutex(sharing))
+		holder := holdElsewhere(w, locktest.DropIn)
+		g := w.StartLock(w.NewMutex(locktest.DropIn))
 		untilGap()
 		time.Sleep(90 * time.Millisecond)
 		w.Must(holder.Unlock(w.Context()))
@@ -317,9 +317,9 @@ func TestGapDuringASlowAnswerIsNotSilent(t *testing.T) {
 	const ms = time.Millisecond
 	for _, delays := range [][]time.Duration{{200 * ms}, {80 * ms, 80 * ms, 230 * ms}} {
 		wantNoSuspicion(t, []int{len(delays)}, func(w *locktest.World) {
-			holder := holdElsewhere(w, sharing)
+			holder := holdElsewhere(w, locktest.DropIn)
 			time.Sleep(2030 * ms)
-			g := w.StartLock(w.NewMutex(sharing, locktest.WithRetryDelay(250*ms)))
+			g := w.StartLock(w.NewMutex(locktest.WithRetryDelay(250 * ms)))
 			time.Sleep(silentHold)
 			for i, delay := range delays {
 				w.Faulty[i].Delay(0, delay)
@@ -346,7 +346,7 @@ func TestReleaseWithoutASubscriptionIsNotSilent(t *testing.T) {
 func TestReleaseAsTheSubscriptionEndsIsNotSilent(t *testing.T) {
 	wantNoSuspicion(t, []int{1}, func(w *locktest.World) {
 		holder := holdElsewhere(w)
-		g := w.StartLock(w.NewMutex(sharing))
+		g := w.StartLock(w.NewMutex(locktest.DropIn))
 		time.Sleep(silentHold)
 		w.Faulty[0].FailListen(locktest.ErrDown)
 		synctest.Wait()
@@ -361,10 +361,10 @@ func TestExpiredReservationOfAFrozenClientIsNotSilent(t *testing.T) {
 	wantNoSuspicion(t, []int{1}, func(w *locktest.World) {
 		holder, frozen := holdElsewhere(w), w.NewProcess()
 		ctx, cancel := context.WithCancel(w.Context())
-		ahead := w.StartLockContext(ctx, frozen.NewMutex(locktest.Name, sharing))
+		ahead := w.StartLockContext(ctx, frozen.NewMutex(locktest.Name, locktest.DropIn))
 		time.Sleep(silentHold)
 		frozen.Links[0].Hang()
-		g := w.StartLock(w.NewMutex(sharing))
+		g := w.StartLock(w.NewMutex(locktest.DropIn))
 		time.Sleep(300 * time.Millisecond) // until the call knows its place
 		w.Must(holder.Unlock(w.Context()))
 		<-g.Done
@@ -379,9 +379,9 @@ func TestClientAheadGivingUpIsNotSilent(t *testing.T) {
 	wantNoSuspicion(t, []int{1, 3}, func(w *locktest.World) {
 		holder := holdElsewhere(w)
 		ctx, cancel := context.WithCancel(w.Context())
-		ahead := w.StartLockContext(ctx, w.NewProcess().NewMutex(locktest.Name, sharing))
+		ahead := w.StartLockContext(ctx, w.NewProcess().NewMutex(locktest.Name, locktest.DropIn))
 		time.Sleep(silentHold)
-		g := w.StartLock(w.NewMutex(sharing))
+		g := w.StartLock(w.NewMutex(locktest.DropIn))
 		time.Sleep(silentHold)
 		cancel()
 		<-ahead.Done
@@ -398,7 +398,7 @@ func TestSplitVoteIsNotSilent(t *testing.T) {
 		other := redlatch.New(w.Nodes[2], w.Nodes[3]).NewMutex(locktest.Name)
 		w.Must(leader.Lock(w.Context()))
 		w.Must(other.Lock(w.Context()))
-		g := w.StartLock(w.NewMutex(sharing))
+		g := w.StartLock(w.NewMutex(locktest.DropIn))
 		time.Sleep(silentHold)
 		deleteKey(w, leader.Value())
 		deleteKey(w, other.Value())
@@ -413,10 +413,10 @@ func TestNativeCallsRecordNoSilentRelease(t *testing.T) {
 // A process that polls because of silent releases must not make other processes poll.
 func TestUnlockHandsOverAfterSilentReleases(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		silentTurn(w, sharing)
-		silentTurn(w, sharing)
-		holder := w.Lock(sharing)
-		g := w.StartLock(w.NewProcess().NewMutex(locktest.Name, sharing))
+		silentTurn(w, locktest.DropIn)
+		silentTurn(w, locktest.DropIn)
+		holder := w.Lock(locktest.DropIn)
+		g := w.StartLock(w.NewProcess().NewMutex(locktest.Name, locktest.DropIn))
 		time.Sleep(silentHold)
 		w.Must(holder.Unlock(w.Context()))
 		if got := finishTurn(w, g); got != silentHold {
@@ -427,12 +427,12 @@ func TestUnlockHandsOverAfterSilentReleases(t *testing.T) {
 
 func TestCallKeepsItsPlaceAfterSilentReleases(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		silentTurn(w, sharing)
-		silentTurn(w, sharing)
+		silentTurn(w, locktest.DropIn)
+		silentTurn(w, locktest.DropIn)
 		holder := holdElsewhere(w)
-		first := w.StartLock(w.NewMutex(sharing))
+		first := w.StartLock(w.NewMutex(locktest.DropIn))
 		time.Sleep(silentHold)
-		second := w.StartLock(w.NewProcess().NewMutex(locktest.Name, sharing))
+		second := w.StartLock(w.NewProcess().NewMutex(locktest.Name, locktest.DropIn))
 		time.Sleep(silentHold - time.Microsecond)
 		w.Must(holder.Unlock(w.Context()))
 		w.WantHolder([]*locktest.Waiter{first, second}, 0)
@@ -445,11 +445,11 @@ func TestCallKeepsItsPlaceAfterSilentReleases(t *testing.T) {
 func TestCallsWithOwnDelaysPollInOrderAfterSilentReleases(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		const delay = 100 * time.Millisecond
-		silentTurn(w, sharing)
-		silentTurn(w, sharing)
+		silentTurn(w, locktest.DropIn)
+		silentTurn(w, locktest.DropIn)
 		holder := holdElsewhere(w)
-		slow := w.StartLock(w.NewMutex(sharing, locktest.WithRetryDelay(5*delay)))
-		quick := w.StartLock(w.NewMutex(sharing, locktest.WithRetryDelay(delay)))
+		slow := w.StartLock(w.NewMutex(locktest.WithRetryDelay(5 * delay)))
+		quick := w.StartLock(w.NewMutex(locktest.WithRetryDelay(delay)))
 		time.Sleep(silentHold)
 		deleteKey(w, holder.Value())
 		for i, g := range []*locktest.Waiter{slow, quick} {
@@ -466,9 +466,9 @@ func TestBusyLockWithSilentReleases(t *testing.T) {
 		processes int
 		options   []redlatch.Option
 	}{
-		"one process":     {1, []redlatch.Option{sharing}},
-		"three processes": {3, []redlatch.Option{sharing}},
-		"own delays":      {1, []redlatch.Option{sharing, locktest.WithRetryDelay(170 * time.Millisecond)}},
+		"one process":     {1, []redlatch.Option{locktest.DropIn}},
+		"three processes": {3, []redlatch.Option{locktest.DropIn}},
+		"own delays":      {1, []redlatch.Option{locktest.WithRetryDelay(170 * time.Millisecond)}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {

@@ -44,20 +44,19 @@ func splitVotes(w *locktest.World, wrap func(pool.Pool) pool.Pool, options ...re
 // If several clients have split the votes and none has a quorum, one of them acquires the lock within a second.
 func TestSplitVoteIsResolved(t *testing.T) {
 	for _, test := range []struct {
-		nodes string
-		wrap  func(pool.Pool) pool.Pool
-		delay time.Duration
+		nodes   string
+		wrap    func(pool.Pool) pool.Pool
+		options []redlatch.Option
 	}{
-		{"queues", func(p pool.Pool) pool.Pool { return p }, time.Hour},
-		{"no notifications", withoutNotifications, 100 * time.Millisecond},
-		{"no queues", withoutQueues, 100 * time.Millisecond},
+		{"queues", withQueues, nil},
+		{"queues, and no retries", withQueues, []redlatch.Option{locktest.WithRetryDelay(time.Hour)}},
+		{"no notifications", withoutNotifications, nil},
+		{"no queues", withoutQueues, nil},
 	} {
 		for _, n := range []int{2, 3, 4, 5} {
 			t.Run(fmt.Sprintf("%s/N=%d", test.nodes, n), func(t *testing.T) {
 				locktest.Run(t, n, func(w *locktest.World) {
-					all, processes := splitVotes(w, test.wrap, locktest.WithRetryDelayFunc(func(int) time.Duration {
-						return test.delay/2 + rand.N(test.delay)
-					}))
+					all, processes := splitVotes(w, test.wrap, test.options...)
 					start := time.Now()
 					for range all {
 						var holder *locktest.Waiter
@@ -103,8 +102,8 @@ func TestSplitVoteGoesToTheClientWithMostNodes(t *testing.T) {
 			first.Links[i].Delay(time.Millisecond, time.Millisecond)
 			second.Links[i].Delay(2*time.Millisecond, time.Millisecond)
 		}
-		a := w.StartLock(most.NewMutex(locktest.Name, locktest.NoTimers...))
-		b := w.StartLock(least.NewMutex(locktest.Name, locktest.NoTimers...))
+		a := w.StartLock(most.NewMutex(locktest.Name, locktest.LongExpiry...))
+		b := w.StartLock(least.NewMutex(locktest.Name, locktest.LongExpiry...))
 		time.Sleep(20 * time.Millisecond)
 		if !hasReleased(least) {
 			w.Error("the client with fewer votes has not released them")
@@ -138,7 +137,7 @@ func hasReleased(p *locktest.Process) bool {
 // If two clients have the same number of votes, exactly one of them releases its keys.
 func TestEvenlySplitVote(t *testing.T) {
 	locktest.Run(t, 2, func(w *locktest.World) {
-		all, processes := splitVotes(w, func(p pool.Pool) pool.Pool { return p }, locktest.NoTimers...)
+		all, processes := splitVotes(w, func(p pool.Pool) pool.Pool { return p }, locktest.LongExpiry...)
 		time.Sleep(20 * time.Millisecond)
 		if hasReleased(processes[0]) == hasReleased(processes[1]) {
 			w.Errorf("both clients have released their votes, or neither has: %v", hasReleased(processes[0]))
@@ -178,7 +177,7 @@ func TestVotesAreReleasedWithoutAQuorum(t *testing.T) {
 func TestSplitVoteIsResolvedBetweenTries(t *testing.T) {
 	for _, n := range []int{2, 3, 4, 5} {
 		locktest.Run(t, n, func(w *locktest.World) {
-			all, processes := splitVotes(w, withoutQueues, locktest.NoTimers...)
+			all, processes := splitVotes(w, withoutQueues, locktest.LongExpiry...)
 			time.Sleep(time.Second)
 			holders := 0
 			for _, g := range all {
@@ -209,7 +208,7 @@ func TestLeadingClientReleasesItsVotesInTheEnd(t *testing.T) {
 		w.TakeSent(0)
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		w.WantErr(w.NewMutex(locktest.NoTimers...).Lock(ctx), redlatch.ErrTaken)
+		w.WantErr(w.NewMutex(locktest.LongExpiry...).Lock(ctx), redlatch.ErrTaken)
 		if got := slices.Index(w.TakeSent(0), pool.Release); got != 9 {
 			w.Errorf("the client has released its vote after %d requests, want 9", got)
 		}
@@ -228,14 +227,11 @@ func TestLateVoteIsReleased(t *testing.T) {
 			w.FindQueues(&locktest.Process{Locker: w.Locker})
 			w.Take(1, 2)
 			w.Faulty[0].Delay(0, test.delay)
-			values := 0
-			g := w.StartLock(w.NewMutex(locktest.WithGenValueFunc(func() (string, error) {
-				values++
-				return fmt.Sprint("value ", values), nil
-			})))
+			g := w.StartLock(w.NewMutex())
 			time.Sleep(time.Second) // Lock does not wait for the late answer to its first request
 			w.TakeSent(0)
 			time.Sleep(2 * time.Second)
+			values := acquiredValues(w.Faulty[0])
 			sent := w.TakeSent(0)
 			if n := len(slices.DeleteFunc(slices.Clone(sent), func(op pool.Op) bool { return op != pool.Release })); n < 3 {
 				w.Errorf("%v: the client has released its vote %d times in 2 s, want at least 3", test.delay, n)

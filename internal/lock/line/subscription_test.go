@@ -306,7 +306,7 @@ func TestSlowSubscriptionDoesNotAffectTheNext(t *testing.T) {
 		cancel()
 		<-g.Done
 		time.Sleep(10*time.Second + time.Millisecond)
-		m := w.NewMutex(locktest.WithRetryDelay(300 * time.Millisecond))
+		m := w.NewMutex()
 		g = w.StartLock(m)
 		for _, req := range l.takeSent() {
 			if req.Listens {
@@ -339,7 +339,7 @@ func TestBrokenSubscriptionIsRenewed(t *testing.T) {
 		var all []*locktest.Waiter
 		for i := range 10 {
 			w.Must(w.Locker.NewMutex(fmt.Sprint(i), redlatch.WithExpiry(time.Hour)).Lock(w.Context()))
-			all = append(all, w.StartLock(w.Locker.NewMutex(fmt.Sprint(i), locktest.WithRetryDelay(time.Hour))))
+			all = append(all, w.StartLock(w.Locker.NewMutex(fmt.Sprint(i))))
 		}
 		time.Sleep(10 * time.Millisecond)
 		l.want(t, 1, 1)
@@ -411,10 +411,10 @@ func TestCloseWaitsForSubscriptions(t *testing.T) {
 // new request.
 func TestRequestReportsTheSubscription(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		held := w.Lock(locktest.NoTimers...)
+		held := w.Lock(locktest.LongExpiry...)
 		p := w.NewProcess()
 		p.Links[0].FailListen(locktest.ErrDown)
-		g := w.StartLock(p.NewMutex(locktest.Name, locktest.NoTimers...))
+		g := w.StartLock(p.NewMutex(locktest.Name, locktest.LongExpiry...))
 		wantListens := func(want bool) {
 			t.Helper()
 			time.Sleep(10 * time.Second) // a failed subscription is retried every 5 s

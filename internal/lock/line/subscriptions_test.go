@@ -41,10 +41,10 @@ func wantNotified(w *locktest.World, holder *redlatch.Mutex, all []*locktest.Wai
 func TestLockersOverOneClientShareASubscription(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		runListeners(t, n, func(w *locktest.World, clients []*listener) {
-			held := w.Lock(locktest.NoTimers...)
+			held := w.Lock(locktest.LongExpiry...)
 			var all []*locktest.Waiter
 			for range 20 {
-				all = append(all, w.StartLock(overClients(clients...).NewMutex(locktest.Name, locktest.NoTimers...)))
+				all = append(all, w.StartLock(overClients(clients...).NewMutex(locktest.Name, locktest.LongExpiry...)))
 				time.Sleep(2 * time.Millisecond)
 			}
 			wantNotified(w, held, all)
@@ -62,14 +62,14 @@ func TestLockersOverOneClientShareASubscription(t *testing.T) {
 // The clients have subscriptions with different inboxes before a Locker uses all of them.
 func TestConfigurationsShareSubscriptions(t *testing.T) {
 	runListeners(t, 3, func(w *locktest.World, clients []*listener) {
-		held := w.Lock(locktest.NoTimers...)
+		held := w.Lock(locktest.LongExpiry...)
 		synctest.Wait() // until the node outside the quorum has the key too
 		for _, client := range clients {
 			w.WantErr(overClients(client).NewMutex(locktest.Name, locktest.WithTries(2)).Lock(w.Context()), redlatch.ErrTaken)
 		}
 		var all []*locktest.Waiter
 		for range 3 {
-			all = append(all, w.StartLock(overClients(clients...).NewMutex(locktest.Name, locktest.NoTimers...)))
+			all = append(all, w.StartLock(overClients(clients...).NewMutex(locktest.Name, locktest.LongExpiry...)))
 			time.Sleep(2 * time.Millisecond)
 		}
 		wantNotified(w, held, all)
@@ -84,10 +84,10 @@ func TestConfigurationsShareSubscriptions(t *testing.T) {
 func TestCloseLeavesTheSubscriptionToOtherLockers(t *testing.T) {
 	runListeners(t, 1, func(w *locktest.World, clients []*listener) {
 		clients[0].endDelay = time.Second
-		held := w.Lock(locktest.NoTimers...)
+		held := w.Lock(locktest.LongExpiry...)
 		first, second := overClients(clients...), overClients(clients...)
-		closed := w.StartLock(first.NewMutex(locktest.Name, locktest.NoTimers...))
-		waiting := w.StartLock(second.NewMutex(locktest.Name, locktest.NoTimers...))
+		closed := w.StartLock(first.NewMutex(locktest.Name, locktest.LongExpiry...))
+		waiting := w.StartLock(second.NewMutex(locktest.Name, locktest.LongExpiry...))
 		time.Sleep(2 * time.Millisecond)
 		for range 2 {
 			w.Must(first.Close(context.Background()))
@@ -103,8 +103,8 @@ func TestCloseLeavesTheSubscriptionToOtherLockers(t *testing.T) {
 
 func TestSubscriptionDoesNotKeepAnAbandonedLocker(t *testing.T) {
 	runListeners(t, 1, func(w *locktest.World, clients []*listener) {
-		held := w.Lock(locktest.NoTimers...)
-		waiting := w.StartLock(w.NewMutex(locktest.NoTimers...))
+		held := w.Lock(locktest.LongExpiry...)
+		waiting := w.StartLock(w.NewMutex(locktest.LongExpiry...))
 		p := &sharer{clients[0]}
 		abandoned := weak.Make(p)
 		w.WantErr(redlatch.New(p).NewMutex(locktest.Name, locktest.WithTries(2)).Lock(w.Context()), redlatch.ErrTaken)
@@ -122,7 +122,7 @@ func TestSubscriptionDoesNotKeepAnAbandonedLocker(t *testing.T) {
 // One request after each new subscription tests the inbox.
 func TestEachSubscriptionIsTestedOnce(t *testing.T) {
 	runListeners(t, 1, func(w *locktest.World, clients []*listener) {
-		held := w.Lock(locktest.NoTimers...)
+		held := w.Lock(locktest.LongExpiry...)
 		waiting := w.StartLock(w.NewMutex())
 		for range 2 {
 			time.Sleep(2 * time.Second)

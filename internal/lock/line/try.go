@@ -74,9 +74,7 @@ func (c *call) settle(ctx context.Context, start time.Time, repetitions int, o l
 
 // acquireOrAbort asks for the lock with a new lease, and releases its keys after a failure. For decides, see [lease.Try].
 func (c *call) acquireOrAbort(ctx context.Context, decides bool) (lease.Outcome, *lease.Failure) {
-	if failure := c.newLease(); failure != nil {
-		return lease.Outcome{Permanent: true}, failure
-	}
+	c.newLease()
 	o := c.acquire(ctx, lease.Try{Explain: true, Decides: decides})
 	if o.Won {
 		return o, nil

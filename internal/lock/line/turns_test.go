@@ -152,10 +152,10 @@ func TestReleasePromptsTheNextGoroutine(t *testing.T) {
 func TestLastReleasePromptsTheNextGoroutine(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		p := newPoller(w, false)
-		holder := p.NewMutex(locktest.Name, locktest.NoTimers...)
+		holder := p.NewMutex(locktest.Name, locktest.LongExpiry...)
 		w.Must(holder.Lock(w.Context()))
-		next := w.StartLock(p.NewMutex(locktest.Name, locktest.NoTimers...))
-		time.Sleep(time.Second)
+		next := w.StartLock(p.NewMutex(locktest.Name, locktest.LongExpiry...))
+		time.Sleep(10 * time.Millisecond) // less than any retry delay
 		w.Must(holder.Unlock(w.Context()))
 		w.WantDuration(2*oneWay, func() { <-next.Done })
 		w.Must(next.Unlock(w.Context()))
@@ -167,10 +167,10 @@ func TestNewCallPromptsTheFirstGoroutine(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Take(0)
 		p := newPoller(w, false)
-		first := w.StartLock(p.NewMutex(locktest.Name, locktest.NoTimers...))
+		first := w.StartLock(p.NewMutex(locktest.Name, locktest.LongExpiry...))
 		time.Sleep(time.Second)
 		w.Free()
-		second := w.StartLock(p.NewMutex(locktest.Name, locktest.NoTimers...))
+		second := w.StartLock(p.NewMutex(locktest.Name, locktest.LongExpiry...))
 		w.WantDuration(2*oneWay, func() { <-first.Done })
 		w.Must(first.Unlock(w.Context()))
 		<-second.Done
@@ -211,8 +211,8 @@ func TestFrozenListenersCostTwoTurns(t *testing.T) {
 }
 
 func frozenListeners(w *locktest.World, live *redlatch.Locker) {
-	held := w.Lock(locktest.NoTimers...)
-	_, frozen := queueProcesses(w, 12, locktest.NoTimers...)
+	held := w.Lock(locktest.LongExpiry...)
+	_, frozen := queueProcesses(w, 12, locktest.LongExpiry...)
 	for _, p := range frozen {
 		for _, link := range p.Links {
 			link.Hang()

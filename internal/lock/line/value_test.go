@@ -184,7 +184,7 @@ func TestLockWonTooLateIsReleased(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held := w.Lock()
 		p := w.NewProcess()
-		g := w.StartLock(p.NewMutex(locktest.Name, locktest.WithTries(5), locktest.WithRetryDelay(100*time.Millisecond), redlatch.WithExpiry(20*time.Millisecond), redlatch.WithNodeTimeout(20*time.Millisecond)))
+		g := w.StartLock(p.NewMutex(locktest.Name, redlatch.WithMaxWait(time.Second), redlatch.WithExpiry(20*time.Millisecond), redlatch.WithNodeTimeout(20*time.Millisecond)))
 		time.Sleep(10 * time.Millisecond)
 		for _, link := range p.Links {
 			link.Delay(0, 19500*time.Microsecond)

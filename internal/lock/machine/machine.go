@@ -4,6 +4,8 @@ package machine
 import (
 	"math/rand/v2"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/owner"
 )
 
 // A Machine provides the current time and random numbers. It is safe for concurrent use.
@@ -17,6 +19,9 @@ type Machine interface {
 
 	// N returns a random duration that is at least 0 and less than n. The argument n must be greater than 0.
 	N(n time.Duration) time.Duration
+
+	// Bytes returns the random bytes for the value of a lock, which no other client can guess.
+	Bytes() owner.Bytes
 }
 
 // Real is the machine that the program runs on.
@@ -35,3 +40,6 @@ func (Real) Left(t time.Time) time.Duration {
 
 // N implements Machine.
 func (Real) N(n time.Duration) time.Duration { return rand.N(n) }
+
+// Bytes implements Machine.
+func (Real) Bytes() owner.Bytes { return owner.NewBytes() }

@@ -88,7 +88,7 @@ func burst(w *locktest.World, calls int, option redlatch.Option) int64 {
 	for i := range calls {
 		time.Sleep(time.Microsecond) // so that the calls reach the client in the order in which the node has counted them
 		all.Go(func() {
-			err := w.Locker.Do(w.Context(), fmt.Sprint(i), sleep(time.Millisecond), option)
+			err := locktest.Do(w.Context(), w.Locker, fmt.Sprint(i), sleep(time.Millisecond), option)
 			if err == nil {
 				return
 			}
@@ -193,10 +193,11 @@ func TestSmallBurstWithRecurringValuesSucceeds(t *testing.T) {
 
 func TestPeakWithRecurringValuesDelaysNeitherHoldersNorTheProgram(t *testing.T) {
 	withQueueingClient(t, func(w *locktest.World, c *queueingClient) {
+		native := w.Locker
 		w.Locker = w.Locker.With(locktest.WithOneValue())
 		var all sync.WaitGroup
 		defer all.Wait()
-		all.Go(func() { w.Must(w.Locker.Do(w.Context(), locktest.Name, sleep(12*time.Second))) })
+		all.Go(func() { w.Must(native.Do(w.Context(), locktest.Name, sleep(12*time.Second))) })
 		time.Sleep(time.Second)
 		all.Go(func() { burst(w, 120, redlatch.WithNoWait()) })
 		for range 20 {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/proof/readings"
 )
@@ -26,6 +27,8 @@ type suspendable struct {
 var _ machine.Machine = (*suspendable)(nil)
 
 func (s *suspendable) N(n time.Duration) time.Duration { return n / 2 }
+
+func (s *suspendable) Bytes() owner.Bytes { return owner.NewBytes() }
 
 func (s *suspendable) Now() time.Time {
 	now := origin.Add(time.Since(s.start))
@@ -49,6 +52,7 @@ var _ machine.Machine = shifted(0)
 
 func (s shifted) Now() time.Time                  { return time.Now().Add(time.Duration(s)) }
 func (s shifted) Left(t time.Time) time.Duration  { return t.Sub(s.Now()) }
+func (s shifted) Bytes() owner.Bytes              { return owner.NewBytes() }
 func (s shifted) N(n time.Duration) time.Duration { return n / 2 }
 
 // within checks that f takes at most the given time.

@@ -3,7 +3,7 @@ package request
 // A Recurrence is the part that a request plays for a value that a later lock might have too, in any process. A late
 // release would delete the key of that lock, so no such release becomes pending. Instead, acquires and releases are
 // awaited, as in redsync: each is over only when the client has returned it. A node never hedges such a
-// request, although the client can retry the command, and a later try can join the wait queue again.
+// request, although the client can retry the command.
 type Recurrence uint8
 
 const (

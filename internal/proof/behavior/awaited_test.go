@@ -38,8 +38,8 @@ func wantOneRelease(w *locktest.World) {
 func TestLockThatGivesUpInAStallLeavesNoKey(t *testing.T) {
 	for _, stall := range []time.Duration{time.Second, 20 * time.Second} {
 		for _, limit := range [][]redlatch.Option{nil, {redlatch.WithNodeTimeout(50 * time.Millisecond)}} {
-			runRecurring(t, func(w *locktest.World, options []redlatch.Option) {
-				m := w.Locker.With(limit...).With(redlatch.WithExpiry(time.Hour)).NewMutex(locktest.Name, options...)
+			runRecurring(t, func(w *locktest.World) {
+				m := w.Locker.With(limit...).With(redlatch.WithExpiry(time.Hour)).NewMutex(locktest.Name, namesWorker)
 				stallAll(w, stall)
 				w.WantWithin(550*time.Millisecond, func() {
 					w.WantErr(within(w, 500*time.Millisecond, m.Lock), context.DeadlineExceeded)
@@ -54,14 +54,14 @@ func TestLockThatGivesUpInAStallLeavesNoKey(t *testing.T) {
 
 // The first call leaves a slow release behind, and its key is lost. Further Lockers use the same clients.
 func TestNextLockWaitsForTheReleaseOfItsValue(t *testing.T) {
-	runRecurring(t, func(w *locktest.World, options []redlatch.Option) {
+	runRecurring(t, func(w *locktest.World) {
 		delay := func(request time.Duration) {
 			for _, faulty := range w.Faulty {
 				faulty.Delay(request, 0)
 			}
 		}
 		newMutex := func(name string) *redlatch.Mutex {
-			return redlatch.New(w.Pools(w.All()...)...).NewMutex(name, options...)
+			return redlatch.New(w.Pools(w.All()...)...).NewMutex(name, namesWorker)
 		}
 		delay(2 * time.Second)
 		w.WantErr(within(w, time.Millisecond, newMutex(locktest.Name).Lock), context.DeadlineExceeded)
@@ -172,7 +172,7 @@ func TestStalledMinorityReceivesEachRelease(t *testing.T) {
 func TestUnansweredTryHasOneRelease(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Faulty[0].Hang()
-		w.WantErr(w.NewMutex(recurring["drop-in"]...).Lock(w.Context()), redlatch.ErrNoQuorum)
+		w.WantErr(w.NewMutex(namesWorker).Lock(w.Context()), redlatch.ErrNoQuorum)
 		w.WantWithin(time.Minute, func() { w.Must(w.Locker.Close(w.Context())) })
 		wantOneRelease(w)
 	})
@@ -180,23 +180,22 @@ func TestUnansweredTryHasOneRelease(t *testing.T) {
 
 func TestAbandonedTryKeepsAnotherLockOfTheSameValue(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-		options := recurring["drop-in"]
-		w.Must(w.NewProcess().NewMutex(locktest.Name, options...).Lock(w.Context()))
+		w.Must(w.NewProcess().NewMutex(locktest.Name, namesWorker).Lock(w.Context()))
 		synctest.Wait()
 		stallAll(w, time.Second)
-		w.WantErr(within(w, time.Millisecond, w.NewMutex(options...).Lock), context.DeadlineExceeded)
+		w.WantErr(within(w, time.Millisecond, w.NewMutex(namesWorker).Lock), context.DeadlineExceeded)
 		time.Sleep(2 * time.Second)
 		w.WantKeys(slices.Repeat([]string{worker}, len(w.Nodes))...)
 	})
 }
 
 func TestHungNodeGathersLittleWorkForRecurringValues(t *testing.T) {
-	runRecurring(t, func(w *locktest.World, options []redlatch.Option) {
+	runRecurring(t, func(w *locktest.World) {
 		before := runtime.NumGoroutine()
 		w.Faulty[0].Hang()
 		for i := range 1000 {
 			name := fmt.Sprint(i % 500)
-			if within(w, 10*time.Millisecond, w.Locker.NewMutex(name, options...).Lock) == nil {
+			if within(w, 10*time.Millisecond, w.Locker.NewMutex(name, namesWorker).Lock) == nil {
 				w.Must(w.Locker.NewMutex(name, redlatch.WithValue(worker)).Unlock(w.Context()))
 			}
 			time.Sleep(15 * time.Millisecond)
@@ -226,7 +225,7 @@ func TestFewTriesOutlastADeadConnection(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Faulty[0].LoseReplies(1)
 		time.AfterFunc(5*time.Second, w.Faulty[0].Resume)
-		w.Lock(namesWorker, locktest.WithOneValue(), locktest.WithTries(3))
+		w.Lock(namesWorker, locktest.WithTries(3))
 	})
 }
 
@@ -241,6 +240,6 @@ func TestLaterTryReleasesALateKey(t *testing.T) {
 			time.AfterFunc(10*time.Millisecond, func() { w.Nodes[0].Ask(w.Context(), req) })
 			return pool.Answer{}, pool.ErrClosed
 		}))
-		w.WantWithin(time.Second, func() { w.Lock(recurring["drop-in"]...) })
+		w.WantWithin(time.Second, func() { w.Lock(namesWorker) })
 	})
 }

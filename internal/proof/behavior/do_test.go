@@ -380,26 +380,20 @@ func TestDoOfSeveralGoroutines(t *testing.T) {
 // If the lock was lost, and the same Mutex has acquired it again with Lock, Do does not release the new lock.
 func TestDoLosesTheLockToItsOwnMutex(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
-		for _, value := range []func() (string, error){nil, func() (string, error) { return "always the same", nil }} {
-			var options []redlatch.Option
-			if value != nil {
-				options = append(options, locktest.WithGenValueFunc(value))
-			}
-			var m *redlatch.Mutex
-			err := w.Locker.Do(w.Context(), locktest.Name, func(ctx context.Context) error {
-				m = redlatch.FromContext(ctx)
-				w.LoseData(w.Nodes)
-				w.Must(m.Lock(w.Context()))
-				w.WantDuration(0, func() { <-ctx.Done() })
-				w.WantEnded(ctx, redlatch.ErrLost)
-				return nil
-			}, options...)
-			w.WantErr(err, redlatch.ErrLost)
-			w.Must(locktest.Valid(m))
-			w.Must(m.Extend(w.Context()))
-			w.Must(m.Unlock(w.Context()))
-			w.WantNoKeys()
-		}
+		var m *redlatch.Mutex
+		err := w.Locker.Do(w.Context(), locktest.Name, func(ctx context.Context) error {
+			m = redlatch.FromContext(ctx)
+			w.LoseData(w.Nodes)
+			w.Must(m.Lock(w.Context()))
+			w.WantDuration(0, func() { <-ctx.Done() })
+			w.WantEnded(ctx, redlatch.ErrLost)
+			return nil
+		})
+		w.WantErr(err, redlatch.ErrLost)
+		w.Must(locktest.Valid(m))
+		w.Must(m.Extend(w.Context()))
+		w.Must(m.Unlock(w.Context()))
+		w.WantNoKeys()
 	})
 }
 
@@ -413,9 +407,9 @@ func TestLostDoKeepsTheNextLock(t *testing.T) {
 			m = redlatch.FromContext(ctx)
 			w.LoseData(w.Nodes)
 			w.Must(m.TryLock(w.Context()))
-			next = w.QueueGoroutines(w.Locker, 1, locktest.NoTimers...)[0]
+			next = w.QueueGoroutines(w.Locker, 1, locktest.LongExpiry...)[0]
 			return nil
-		}, locktest.NoTimers...)
+		}, locktest.LongExpiry...)
 		w.WantErr(err, redlatch.ErrLost)
 		w.Must(locktest.Valid(m))
 		w.Must(m.Unlock(w.Context()))
@@ -578,7 +572,7 @@ func TestWaitForARetainedLock(t *testing.T) {
 		w.WantDuration(time.Second+time.Millisecond, func() { // the client tries again once the key has surely expired
 			var next *locktest.Waiter
 			w.Must(w.Locker.Do(w.Context(), locktest.Name, func(context.Context) error {
-				next = w.StartLock(p.NewMutex(locktest.Name, locktest.NoTimers...))
+				next = w.StartLock(p.NewMutex(locktest.Name, locktest.LongExpiry...))
 				time.Sleep(10 * time.Millisecond)
 				return nil
 			}, redlatch.WithMinHold(time.Second), redlatch.WithExpiry(time.Hour)))

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
@@ -295,6 +296,7 @@ type counting struct{ reads *int }
 
 func (c counting) Now() time.Time                  { *c.reads++; return time.Now() }
 func (c counting) Left(t time.Time) time.Duration  { return time.Until(t) }
+func (c counting) Bytes() owner.Bytes              { return owner.NewBytes() }
 func (c counting) N(n time.Duration) time.Duration { return n / 2 }
 
 // Without hooks, Lock reads the clock twice, and Unlock does not read it.
@@ -446,7 +448,7 @@ func TestLogLimitsRepeatedLines(t *testing.T) {
 func TestLogHasNoValue(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var out bytes.Buffer
-		options := append([]redlatch.Option{redlatch.WithHooks(redlatch.LogTo(logger(&out, slog.LevelDebug)))}, locktest.NoTimers...)
+		options := append([]redlatch.Option{redlatch.WithHooks(redlatch.LogTo(logger(&out, slog.LevelDebug)))}, locktest.LongExpiry...)
 		m := w.Lock(options...)
 		next := w.StartLock(w.NewMutex(options...))
 		w.WantErr(w.NewMutex(options...).TryLock(w.Context()), redlatch.ErrTaken)

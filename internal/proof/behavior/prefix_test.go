@@ -34,7 +34,7 @@ func TestPrefix(t *testing.T) {
 		w.Must(w.Locker.Do(held.Context(), "job", nothing))
 		w.Must(billing.Do(held.Context(), "job", nothing, redlatch.WithPrefix("shipping:")))
 
-		waiter := w.StartLock(billing.NewMutex("job", locktest.NoTimers...))
+		waiter := w.StartLock(billing.NewMutex("job", locktest.LongExpiry...))
 		time.Sleep(10 * time.Millisecond) // until the waiter has subscribed
 		w.Must(held.Release())
 		w.WantHolder([]*locktest.Waiter{waiter}, 0)

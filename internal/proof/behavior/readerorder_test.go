@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -224,7 +223,6 @@ func TestCancelledReadersLeaveNothing(t *testing.T) {
 
 func TestWriterBesideBusyReaders(t *testing.T) {
 	const hold = 50 * time.Millisecond
-	dropIn := locktest.Redsync(func(s *dropin.Settings) { s.Shares = true })
 	for name, c := range map[string]struct {
 		nodes       int
 		down, polls bool
@@ -234,7 +232,7 @@ func TestWriterBesideBusyReaders(t *testing.T) {
 		"three nodes":        {nodes: 3},
 		"two of three nodes": {nodes: 3, down: true},
 		"polling":            {nodes: 1, polls: true},
-		"the drop-in":        {nodes: 1, options: []redlatch.Option{dropIn}},
+		"the drop-in":        {nodes: 1, options: []redlatch.Option{locktest.DropIn}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			locktest.Run(t, c.nodes, func(w *locktest.World) {
@@ -273,7 +271,7 @@ func TestWriterBesideBusyReaders(t *testing.T) {
 				for n := range 21 {
 					time.Sleep(time.Duration(n) * 13 * time.Millisecond)
 					start := time.Now()
-					w.Must(writer.Do(ctx, locktest.Name, func(context.Context) error {
+					w.Must(locktest.Do(ctx, writer, locktest.Name, func(context.Context) error {
 						waits = append(waits, time.Since(start))
 						before, beside := reads.Load(), reading.Load()
 						time.Sleep(hold)

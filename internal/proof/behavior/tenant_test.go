@@ -83,7 +83,7 @@ func runTenants(t *testing.T, f func(w *locktest.World, open *atomic.Bool)) {
 func TestTenantDoesNotWaitForAnotherTenant(t *testing.T) {
 	runTenants(t, func(w *locktest.World, _ *atomic.Bool) {
 		start := func(tenant string) *locktest.Waiter {
-			return w.StartLockContext(ofTenant(tenant), w.NewMutex(locktest.NoTimers...))
+			return w.StartLockContext(ofTenant(tenant), w.NewMutex(locktest.LongExpiry...))
 		}
 		a1, a2, b1, b2 := start("a"), start("a"), start("b"), start("b")
 		w.WantHolder([]*locktest.Waiter{b1, b2, a2}, 0)
@@ -111,7 +111,7 @@ func TestTracedGoroutinesShareAQueue(t *testing.T) {
 	runTenants(t, func(w *locktest.World, _ *atomic.Bool) {
 		var all []*locktest.Waiter
 		for range 50 {
-			all = append(all, w.StartLockContext(withSpan(ofTenant("a")), w.NewMutex(locktest.NoTimers...)))
+			all = append(all, w.StartLockContext(withSpan(ofTenant("a")), w.NewMutex(locktest.LongExpiry...)))
 		}
 		for ; len(all) > 0; all = all[1:] {
 			time.Sleep(time.Second)
@@ -147,9 +147,7 @@ func TestNestedLocksOfTwoTenants(t *testing.T) {
 	})
 }
 
-var constantValue = []redlatch.Option{
-	locktest.WithOneValue(), locktest.WithGenValueFunc(func() (string, error) { return "host", nil }),
-}
+var constantValue = locktest.WithGenValueFunc(func() (string, error) { return "host", nil })
 
 // Renewals, probes and pending releases reach the key of their tenant.
 func TestBackgroundCommandsHaveTheTenant(t *testing.T) {
@@ -178,7 +176,7 @@ func TestBackgroundCommandsHaveTheTenant(t *testing.T) {
 
 func TestTenantsWithOneValueKeepTheirLocks(t *testing.T) {
 	runTenants(t, func(w *locktest.World, open *atomic.Bool) {
-		a, b := w.NewMutex(constantValue...), w.NewMutex(constantValue...)
+		a, b := w.NewMutex(constantValue), w.NewMutex(constantValue)
 		w.Must(a.Lock(ofTenant("a")))
 		w.LoseData(w.Nodes)
 		open.Store(true)
