@@ -22,8 +22,8 @@ import (
 // at most 300 ms. A lock that changes hands during the call can be missing, or be reported as undecided. During a move
 // between servers, the attempt of a waiting client can also make a held lock appear undecided. Call Locker.Status for it.
 //
-// List reports the same Owner as Locker.Status, unless the holder runs release 0.4.0 or older. A stored secret can look
-// like the value of such a holder, so List then reports only a process ("HOST/PID"), an address or a short name.
+// List reports the same Owner as Locker.Status, unless the value has a stored format before 5 (see docs/upgrading.md). A
+// secret can look like such a value, so List then reports only a process ("HOST/PID"), an address or a short name.
 //
 // List scans all keys of each master before it yields the first lock, so its cost grows with the size of the database.
 // The Redis user needs the permission +scan, and the right to all keys with the prefix. The servers must accept scripts
@@ -35,8 +35,7 @@ import (
 //   - A Redis Cluster counts as one failed server if any master with slots does not answer. The locks of a moving slot
 //     can be missing. Of a Ring of go-redis, List scans the live servers.
 //   - On a cluster or a Ring, the scans use the client of each server, and can bypass the hooks of the outer client.
-//   - List returns ErrConfig if the client knows only one server of a cluster, or is a cluster client or a Ring of
-//     go-redis v7 or older.
+//   - List returns ErrConfig if the client knows only one server of a cluster.
 //
 // An error ends the sequence. It matches [ErrNoQuorum], [ErrClosed], [ErrConfig], or the error of ctx. A nil ctx means
 // context.Background.

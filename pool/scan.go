@@ -27,7 +27,7 @@ var scanScript = script(role.Repeatable, "390e94759b934405a327e793f47478a8b4ef07
 var (
 	errUnknownShards = &unsupported{
 		errors.New("pool: the keys are spread over several servers, but the driver cannot name them"),
-		"use a cluster client or a Ring of go-redis v8 or later, rueidis or valkey-go, with the current driver",
+		"use a cluster client or a Ring of go-redis v8 or later, rueidis or valkey-go",
 	}
 	errKeysChanged = &unsupported{
 		errors.New("pool: locks cannot be listed, because the client changes keys in another way than by adding a prefix"),

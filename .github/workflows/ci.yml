@@ -18,7 +18,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the tests build earlier releases
+          fetch-depth: 0 # the tests build the last release, and the commit of each stored format
       - uses: actions/setup-go@v5
         with:
           go-version: stable

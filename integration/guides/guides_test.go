@@ -302,7 +302,7 @@ func TestUserInGuide(t *testing.T) {
 		for _, entry := range admin.Do(t, s, "ACL", "LOG").([]any) {
 			refused, err := redis.StringMap(entry.([]any)[2:10], nil) // the other fields are not all strings
 			if s.Redis60() && refused["object"] == "{nightly-report}:redlatch-fence" {
-				continue // this version cannot tell a script in advance that the optional counter of 0.1.0 is denied
+				continue // this version cannot tell a script in advance that the optional counter of stored format 1 is denied
 			}
 			if err != nil || strings.TrimSuffix(refused["object"], "|get") != "config" { // Check tries this command, but does not need it
 				t.Errorf("the server has rejected a command of the user: %v, %v", refused, err)

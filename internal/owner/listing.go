@@ -49,7 +49,7 @@ func pattern(expression string) func() *regexp.Regexp {
 
 // InListing tells how much of a value a listing of all keys may show, unless the user has asked for the values.
 //
-// A value with the [sign] is visible. Any other value can come from an earlier release, or be a secret: of the secrets
+// A value with the [sign] is visible. Any other value can have an old stored format, or be a secret: of the secrets
 // that end in base64 with one "=", such as "Bearer TOKEN" or a password hash, one in 64 has the exact form of a value.
 // Without the sign, InListing therefore accepts only ordinary owners: a process, an address or a short name. If the end
 // of the owner can be the start of such a token, the rules are stricter.

@@ -6,7 +6,7 @@
 // stays taken after its release because of WithMinHold, its value ends with "/retained".
 //
 // Characters 9 to 12 of the random part are the sign, which tells a value from other data. 112 random bits remain.
-// Releases up to 0.4.0 write no sign.
+// The stored formats before 5 have no sign.
 package owner
 
 import (
