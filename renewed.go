@@ -31,14 +31,8 @@ func (k *renewedLock) start(ctx context.Context, l *acquisition, maxHold time.Du
 	k.renewal.Init(ctx, &m.locker.renewals, l.Lease, k)
 	m.mu.Lock()
 	l.renewed = true
-	l.keeper = &k.renewal // from now on, Lock and Unlock tell the renewal themselves
+	l.keeper = &k.renewal // before FromContext gives the Mutex to the program, whose Lock and Unlock must end the work
 	m.mu.Unlock()
-	switch {
-	case m.current() != l:
-		k.renewal.Supersede(m.terms.Machine.Now())
-	case l.Lease.Over(): // another goroutine has already unlocked the Mutex
-		k.renewal.Finish()
-	}
 	k.renewal.Start(maxHold)
 }
 

@@ -308,7 +308,9 @@ func (c *client) runCycle(m *mutex, cy *cycle) {
 				return
 			}
 		case history.Valid:
-			c.call(ctx, m, value, history.Valid, m.valid)
+			if c.spec.dropIn {
+				c.call(ctx, m, value, history.Valid, m.valid)
+			}
 		}
 		cancel()
 	}
@@ -432,9 +434,7 @@ func (c *client) finish(ctx context.Context, m *mutex, call history.Call, err er
 		until := m.Until()
 		call.Until = c.clock.timeOf(call.End, until)
 		passed := !now.Before(until) || !now.Round(0).Before(until.Round(0))
-		// Skip the check if another worker has already called Unlock. In that case, Do still calls its function, but
-		// with a cancelled context.
-		if passed && !w.judge.tries[call.Value].unlockedByOther {
+		if passed {
 			w.judge.report(ruleValidity, "%s's %s of %s succeeded after Until", call.Client, call.Op, call.Value)
 		}
 		if w.log != nil {

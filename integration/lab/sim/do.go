@@ -52,6 +52,7 @@ func (c *client) runFunctionCycle(worker int, cy *cycle) {
 		if f = c.startFunction(ctx, fnCtx, latest(), cy.method, start); f == nil {
 			return nil
 		}
+		f.mutex.publish()
 		stop := context.AfterFunc(fnCtx, f.recordCancelled)
 		defer stop()
 		c.runActions(f, cy, cancel)
@@ -156,11 +157,8 @@ func (c *client) runActions(f *function, cy *cycle, cancel context.CancelFunc) {
 		}
 		ctx, cancel := m.withTimeout(a.timeout)
 		f.hadTimeout = f.hadTimeout || a.timeout > 0
-		switch a.op {
-		case history.Extend:
+		if a.op == history.Extend { // only the drop-in has Valid
 			c.call(ctx, m, f.try.value, history.Extend, m.Extend)
-		case history.Valid:
-			c.call(ctx, m, f.try.value, history.Valid, m.valid)
 		}
 		cancel()
 	}

@@ -97,9 +97,7 @@ func (r *Renewal) Start(maxHold time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.limit(maxHold)
-	if r.cause == working {
-		r.group.renewer.Add(&r.timer, r.untilNextStep())
-	}
+	r.group.renewer.Add(&r.timer, r.untilNextStep())
 }
 
 // Limit begins the time of WithMaxHold, unless that is 0. If the work must already stop, Limit tells the observer again.
