@@ -153,8 +153,8 @@ func TestWaiterIsNotified(t *testing.T) {
 	})
 }
 
-// If a Redis user has no permission to subscribe or to publish, its clients poll. These clients still acquire the lock
-// soon after its release.
+// If a Redis user has no permission to subscribe or to publish, its clients join the wait queue as polling clients, and still
+// acquire the lock. TestHandoffWithoutNotifications of package line checks how soon, in virtual time.
 func TestWaiterThatCannotBeNotified(t *testing.T) {
 	suite.OnNodes(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		for _, rules := range [][]any{

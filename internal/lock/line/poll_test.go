@@ -93,8 +93,8 @@ func TestHandoffWithNotificationsOfAMinority(t *testing.T) {
 		p.Links[0].DropNotifications(true)
 		p.Links[1].FailListen(pool.ErrNoNotifications)
 		p.Links[2].FailListen(pool.ErrNoNotifications)
-		g := w.StartLock(p.NewMutex(locktest.Name, locktest.LongExpiry...))
-		time.Sleep(time.Second + 10*time.Microsecond)
+		g := w.StartLock(p.NewMutex(locktest.Name, locktest.SteadyDelays))
+		time.Sleep(7*locktest.SteadyDelay + 10*time.Microsecond) // until just after a retry
 		start := time.Now()
 		w.Must(held.Unlock(w.Context()))
 		<-g.Done

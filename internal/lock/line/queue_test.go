@@ -223,10 +223,11 @@ func TestUnansweredAcquireAfterAHandoff(t *testing.T) {
 // If a waiting client needs the vote of only one more node, it asks again as soon as one of the keys that block it
 // expires.
 func TestLockWhenOneOfTwoExpires(t *testing.T) {
+	const left = 1111 * time.Millisecond // no other request is due at that time
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Take(1, 2)
-		w.Nodes[1].Ask(context.Background(), pool.Request{Op: pool.Extend, Name: locktest.Name, Value: "another", Expiry: time.Second})
-		w.WantDuration(time.Second+time.Millisecond, func() { w.Must(w.NewMutex(locktest.LongExpiry...).Lock(w.Context())) })
+		w.Nodes[1].Ask(context.Background(), pool.Request{Op: pool.Extend, Name: locktest.Name, Value: "another", Expiry: left})
+		w.WantDuration(left+time.Millisecond, func() { w.Must(w.NewMutex(locktest.SteadyDelays).Lock(w.Context())) })
 	})
 }
 

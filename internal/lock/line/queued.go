@@ -19,7 +19,7 @@ import (
 //	the holder's key must have expired                  nodes send no notification when a key expires
 //	4 times a second, or at each try, if first in line  the holder may not use wait queues
 //	once a second, if further back                      a failover may have ended the subscription
-//	after 1 to 250 ms, depending on its place           only if the nodes cannot notify it, and see compat.keepsDelays
+//	after 1 to 250 ms, depending on its place           only if the nodes cannot notify it, without the user's delays
 //	its Locker has released the lock, or a call begins  only if the nodes cannot notify it
 //	at both of these times, whatever its retry delays   the lock is released without handoffs: see silentTTL
 //	a subscription has begun or ended                   notifications may have been lost

@@ -177,7 +177,7 @@ func TestVotesAreReleasedWithoutAQuorum(t *testing.T) {
 func TestSplitVoteIsResolvedBetweenTries(t *testing.T) {
 	for _, n := range []int{2, 3, 4, 5} {
 		locktest.Run(t, n, func(w *locktest.World) {
-			all, processes := splitVotes(w, withoutQueues, locktest.LongExpiry...)
+			all, processes := splitVotes(w, withoutQueues, locktest.WithRetryDelay(time.Hour))
 			time.Sleep(time.Second)
 			holders := 0
 			for _, g := range all {
