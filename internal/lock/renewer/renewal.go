@@ -92,7 +92,7 @@ func (r *Renewal) Init(caller context.Context, g *Group, l *lease.Lease, o Obser
 	r.timer = *NewLock(r.settings().Machine, r.renewOrCancel)
 }
 
-// Start begins to renew the lock, unless the lock has ended meanwhile. For maxHold, see [Renewal.Limit].
+// Start begins to renew the lock. For maxHold, see [Renewal.Limit].
 func (r *Renewal) Start(maxHold time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
