@@ -88,7 +88,7 @@ func (g *generator) lostVote(s *scenario) {
 	expiry := s.unit
 	late := func() time.Duration { return g.share(expiry, 0.85, 0.98) }
 	for i := range s.clients {
-		s.clients[i] = clientSpec{part: g.part(), rate: 1, expiry: expiry, drift: s.clients[i].drift, timeout: 0.5, tries: 1, guard: expiry, setNX: i == 0}
+		s.clients[i] = clientSpec{part: g.part(), rate: 1, expiry: expiry, drift: s.clients[i].drift, timeout: 0.5, tries: 1, guard: expiry, dropIn: true, setNX: i == 0}
 	}
 	extend := action{part: g.part(), after: late(), op: history.Extend}
 	s.clients[0].workers = []worker{{cycles: []cycle{{part: g.part(), actions: []action{extend, {part: g.part(), after: expiry / 2}}}}}}
