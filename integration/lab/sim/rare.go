@@ -73,6 +73,13 @@ func (g *generator) stalledDropIn(s *scenario) {
 	}
 }
 
+// missedExtension makes node 0 lose the first client's extension. That client then keeps the lock until long after the fault.
+func (g *generator) missedExtension(s *scenario) {
+	actions := []action{{part: g.part(), after: s.unit / 8, op: history.Extend}, {part: g.part(), after: s.unit * 3 / 4}}
+	g.twoCycles(s, cycle{actions: actions}, cycle{thinkTime: 2 * s.unit})
+	s.faults = []fault{{part: g.part(), kind: loseRequests, node: 0, client: -1, at: s.unit / 16, d: s.unit / 8}}
+}
+
 // overload gives a client more workers than the lock can serve before their deadlines. The first worker is patient.
 func (g *generator) overload(s *scenario, c *clientSpec) {
 	c.tries, c.noWait, c.dropIn = forever, false, c.setNX || c.shuffle

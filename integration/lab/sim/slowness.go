@@ -41,6 +41,8 @@ func (g *generator) addSlowness(s *scenario) {
 		g.suspendedHolder(s)
 	case g.chance(0.3):
 		g.stalledDropIn(s)
+	case g.chance(0.2):
+		g.missedExtension(s)
 	}
 	s.parts = g.parts
 }
