@@ -45,7 +45,7 @@ func TestReadersAreShown(t *testing.T) {
   1. waiting for .+: web, process 6 (ABCDEFGH...)
   2. waiting for .+ as a reader: web, process 7 (ABCDEFGH...)
 `)
-	wantMatch(t, outputOf(t, 0, "status", "--json", "job"), `.+"waited_ms":\d+},{.+"shared":true}],"readers":6}`+"\n")
+	wantMatch(t, outputOf(t, 0, "status", "--json", "job"), `.+"waited_ms":\d+},{.+"shared":true}],"waiting":2,"readers":6}`+"\n")
 	for _, values := range []string{"--values=false", "--values"} {
 		wantMatch(t, outputOf(t, 0, "list", values), "NAME.+\njob .+ 2  6 readers\n")
 		wantMatch(t, outputOf(t, 0, "list", values, "--json"),
