@@ -13,6 +13,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 )
 
@@ -43,7 +44,8 @@ func TestUnlockWithCancelledContext(t *testing.T) {
 
 func TestLockCancelledWhileWaiting(t *testing.T) {
 	suite.OnNodes(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		admin.All(t, nodes, admin.Command("SET", "lock", "another's"))
+		holder := owner.NewSource("another").Next() // beside other values, the drop-in would not join the queue
+		admin.All(t, nodes, admin.Command("SET", "lock", holder))
 		for _, options := range [][]redlatch.Option{
 			nil, // ctx ends between two attempts
 			{locktest.WithTries(math.MaxInt), locktest.WithRetryDelay(0)}, // ctx ends during an attempt
@@ -57,7 +59,7 @@ func TestLockCancelledWhileWaiting(t *testing.T) {
 			err := app.Locker(t, nodes).With(options...).NewMutex("lock", app.LongTimeout, waits).Lock(ctx)
 			expect.ErrorIs(t, "Lock", err, context.Canceled, redlatch.ErrTaken)
 		}
-		expect.Held(t, nodes, "lock", "another's")
+		expect.Held(t, nodes, "lock", holder)
 	})
 }
 

@@ -420,7 +420,7 @@ func TestQueueNeedsFewCommands(t *testing.T) {
 		admin.Do(t, q.server, "CONFIG", "RESETSTAT")
 
 		q.join("b", "in", 0)
-		wantCounts(q.t, q.server, "joining", counts{"evalsha": 1, "get": 1, "set": 1, "pubsub|numsub": 1, "pttl": 2, "time": 1, "zadd": 1, "pexpire": 1})
+		wantCounts(q.t, q.server, "joining", counts{"evalsha": 1, "get": 1, "set": 1, "pubsub|numsub": 1, "pttl": 1, "time": 1, "zadd": 1, "pexpire": 1})
 		q.want(pool.Yes, q.release("a", nil))
 		wantCounts(q.t, q.server, "handing over", counts{"evalsha": 1, "get": 1, "zrange": 1, "zrem": 1, "publish": 1, "set": 1})
 		q.want(pool.Yes, q.acquire("b", func(req *pool.Request) { req.Inbox, req.Listens, req.Again = "in", true, true }))
