@@ -65,7 +65,7 @@ func TestConfigurationsShareSubscriptions(t *testing.T) {
 		held := w.Lock(locktest.LongExpiry...)
 		synctest.Wait() // until the node outside the quorum has the key too
 		for _, client := range clients {
-			w.WantErr(overClients(client).NewMutex(locktest.Name, locktest.WithTries(2)).Lock(w.Context()), redlatch.ErrTaken)
+			w.WantErr(overClients(client).NewMutex(locktest.Name, redlatch.WithMaxWait(100*time.Millisecond)).Lock(w.Context()), redlatch.ErrTaken)
 		}
 		var all []*locktest.Waiter
 		for range 3 {
@@ -107,7 +107,7 @@ func TestSubscriptionDoesNotKeepAnAbandonedLocker(t *testing.T) {
 		waiting := w.StartLock(w.NewMutex(locktest.LongExpiry...))
 		p := &sharer{clients[0]}
 		abandoned := weak.Make(p)
-		w.WantErr(redlatch.New(p).NewMutex(locktest.Name, locktest.WithTries(2)).Lock(w.Context()), redlatch.ErrTaken)
+		w.WantErr(redlatch.New(p).NewMutex(locktest.Name, redlatch.WithMaxWait(100*time.Millisecond)).Lock(w.Context()), redlatch.ErrTaken)
 		time.Sleep(time.Minute)
 		for range 10 {
 			runtime.GC()
