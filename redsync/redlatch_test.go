@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/redsync"
 )
 
@@ -90,4 +91,18 @@ func TestRedlatchExtendSetsALostKeyAgain(t *testing.T) {
 			w.Errorf("got %v and the keys %q, want the key of the lock", err, w.nodes[0].Keys())
 		}
 	})
+}
+
+func TestRedlatchSendsOneAcquireForEachTryOfAGeneratedValue(t *testing.T) {
+	for _, tries := range []int{1, 3} {
+		inWorld(t, 1, func(w *world) {
+			w.take(0)
+			worker := redsync.WithGenValueFunc(func() (string, error) { return "worker", nil })
+			err := w.rs.NewMutex(name, worker, redsync.WithTries(tries)).Redlatch().Lock(w.Context())
+			acquires := slices.DeleteFunc(w.faulty[0].Requests(), func(req pool.Request) bool { return req.Op != pool.Acquire })
+			if !errors.Is(err, redlatch.ErrTaken) || len(acquires) != tries {
+				w.Errorf("got %v after %d acquires, want ErrTaken after %d", err, len(acquires), tries)
+			}
+		})
+	}
 }
