@@ -51,7 +51,7 @@ func (l *Locker) DoAll(ctx context.Context, names []string, fn func(context.Cont
 	if err := g.acquire(call); err != nil {
 		return err
 	}
-	c, err := newGroupContext(call.Work(), call, g.locks)
+	c, err := newGroupContext(call.Work(), call, g.locks, g.mutexes[0].engine.WorkDelay())
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (l *Locker) HoldAll(ctx context.Context, names []string, options ...Option)
 		if err := g.acquire(call); err != nil {
 			return nil, err
 		}
-		return newGroupContext(context.WithoutCancel(ctx), call, g.locks)
+		return newGroupContext(context.WithoutCancel(ctx), call, g.locks, g.mutexes[0].engine.WorkDelay())
 	})
 }
 
@@ -124,7 +124,7 @@ func (g *group) acquire(ctx context.Context) error {
 			return m.reportFailure(ctx, start, false, err)
 		}
 	}
-	mayWait := func() bool { return first.tries() > 1 && time.Now().Before(end) }
+	rest := func() line.Budget { return first.budgetWithin(time.Until(end)) }
 	var next miss
 	defer func() { // also runs if a hook panics
 		if next.index < len(g.locks) {
@@ -132,41 +132,42 @@ func (g *group) acquire(ctx context.Context) error {
 		}
 	}()
 	for {
-		l, err := g.mutexes[next.index].lockWithin(ctx, time.Until(end), next.spent)
+		budget := rest()
+		budget.Spent = next.spent
+		l, err := g.mutexes[next.index].acquireAndReport(ctx, budget)
 		if err != nil {
 			next.err = err
 			return err
 		}
 		g.keep(ctx, next.index, l)
-		next = g.try(ctx, next.index+1, mayWait())
+		next = g.try(ctx, next.index+1, rest())
 		if next.index == len(g.locks) {
 			return nil
 		}
-		if next.err != nil && (!mayWait() || errors.Is(next.err, ErrConfig) || ctx.Err() != nil) {
+		if next.err != nil && (rest().Tries == 1 || errors.Is(next.err, ErrConfig) || ctx.Err() != nil) {
 			return g.mutexes[next.index].reportFailure(ctx, start, false, next.err)
 		}
 		g.releaseFrom(ctx, next.index)
 	}
 }
 
-// lockWithin acquires the lock in its queue. The limit is the rest of the maximum wait, and the last argument is the
-// time that the call has just spent on nodes that have failed.
-func (m *Mutex) lockWithin(ctx context.Context, limit, spent time.Duration) (*acquisition, error) {
+// budgetWithin returns the budget of a call for which limit is the rest of the maximum wait.
+func (m *Mutex) budgetWithin(limit time.Duration) line.Budget {
 	maxWait := m.maxWait
 	if maxWait != math.MaxInt64 {
 		maxWait = max(0, limit)
 	}
-	return m.acquireAndReport(ctx, line.Budget{Tries: m.terms.Tries(maxWait), MaxWait: maxWait, Spent: spent, Askers: m.locker.poolSize.Askers()})
+	return line.Budget{Tries: m.terms.Tries(maxWait), MaxWait: maxWait, Askers: m.locker.poolSize.Askers()}
 }
 
 // try tries to acquire the locks from the given index on, without waiting. A lock that the group has lost meanwhile also
 // counts as a miss. If the caller may wait, try does not go ahead of waiting goroutines of the Locker.
-func (g *group) try(ctx context.Context, from int, mayWait bool) miss {
+func (g *group) try(ctx context.Context, from int, rest line.Budget) miss {
 	began := time.Now()
 	var mu sync.Mutex
 	first := miss{index: len(g.locks)} // guarded by mu
 	g.mutexes[0].locker.concurrently(from, len(g.locks), func(i int) bool {
-		err := g.tryOne(ctx, i, mayWait)
+		err := g.tryOne(ctx, i, rest)
 		if g.locks[i] != nil {
 			return true
 		}
@@ -189,16 +190,16 @@ func (g *group) try(ctx context.Context, from int, mayWait bool) miss {
 }
 
 // tryOne implements try for the lock with the index i. It also returns nil if it leaves the lock to other goroutines.
-func (g *group) tryOne(ctx context.Context, i int, mayWait bool) error {
+func (g *group) tryOne(ctx context.Context, i int, rest line.Budget) error {
 	m := g.mutexes[i]
-	if mayWait && m.locker.line.HasWaiters(m.engine.Key) {
+	if rest.Tries > 1 && m.locker.line.HasWaiters(m.engine.Key) {
 		return nil
 	}
 	start := m.clock()
 	if err := m.checkAcquire(ctx); err != nil {
 		return err
 	}
-	l, err := m.accept(m.locker.line.Try(ctx, &m.engine, !mayWait))
+	l, err := m.accept(m.locker.line.Try(ctx, &m.engine, rest))
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ import (
 //
 // Calls return [ErrConfig] if d is shorter than the expiry, or if the client moves names between servers, as a Ring and a
 // MultiDBClient of go-redis do. [Mutex.Lock] and [Mutex.TryLock] also return ErrConfig, because they do not renew the lock.
-func WithStartDelay(d time.Duration) Option { return func(m *Mutex) { m.startDelay = d } }
+func WithStartDelay(d time.Duration) Option { return func(m *Mutex) { m.terms.StartDelay = d } }
 
 var (
 	errDelayOnMutex = badConfig("WithStartDelay needs a lock that is renewed, which a Mutex is not: use Do, Lead or Hold, or pass WithStartDelay(0)")
@@ -38,8 +38,8 @@ var (
 // checkStartDelay returns an error if the start delay cannot keep its promise.
 func (m *Mutex) checkStartDelay() error {
 	switch {
-	case m.startDelay < m.terms.Expiry:
-		return badConfig("the start delay is %v: it must be at least the expiry, %v, and longer if a server has replicas", m.startDelay, m.terms.Expiry)
+	case m.terms.StartDelay < m.terms.Expiry:
+		return badConfig("the start delay is %v: it must be at least the expiry, %v, and longer if a server has replicas", m.terms.StartDelay, m.terms.Expiry)
 	case m.locker.rehashes:
 		return badConfig("WithStartDelay does not work with a client that moves names between servers, such as a Ring or a MultiDBClient: " +
 			"use a client for one server, or pass one pool for each server to New")
@@ -47,9 +47,9 @@ func (m *Mutex) checkStartDelay() error {
 	return nil
 }
 
-// waitForStart waits until the start delay has passed. If the work must not begin, waitForStart releases the locks and returns
+// waitForStart waits until the delay has passed. If the work must not begin, waitForStart releases the locks and returns
 // the error of the call.
-func (c *lockContext) waitForStart() (err error) {
+func (c *lockContext) waitForStart(delay time.Duration) (err error) {
 	l := c.locks[0].acquisition
 	var reasons []error
 	passed := false
@@ -59,11 +59,13 @@ func (c *lockContext) waitForStart() (err error) {
 			err = c.joinErrors(withoutNotReleased(c.end(false)), l.mutex.failed(reasons...))
 		}
 	}()
-	over := time.NewTimer(l.mutex.startDelay) // Exclusion: a step of the wall clock must not shorten the delay
+	over := time.NewTimer(delay) // Exclusion: a step of the wall clock must not shorten the delay
 	defer over.Stop()
-	e := Event{Kind: Delaying, Delay: l.mutex.startDelay}
-	e.setLock(l)
-	l.mutex.notify(c.call, e)
+	if l.mutex.terms.StartDelay > 0 { // the short delay on a new server has no event
+		e := Event{Kind: Delaying, Delay: delay}
+		e.setLock(l)
+		l.mutex.notify(c.call, e)
+	}
 	select {
 	case <-over.C:
 	case <-c.Done():

@@ -7,6 +7,7 @@ import (
 	"weak"
 
 	"github.com/redlatch/redlatch/internal/health"
+	"github.com/redlatch/redlatch/internal/lock/restart"
 	"github.com/redlatch/redlatch/internal/lock/tasks"
 )
 
@@ -106,6 +107,7 @@ type nodeLog struct {
 	latest            Event                      // describes the latest known state
 	health            weak.Pointer[health.State] // nil if only the events are known, or the Redis client is gone
 	shown             EventKind                  // the kind of the last line; 0 before the first one
+	showsPause        bool                       // that line is about the pause after a restart or a failover
 	writing           bool                       // a goroutine writes a line, and then calls correct
 	delayed           bool                       // a timer will call correct
 }
@@ -117,6 +119,9 @@ func (n *nodeLog) handle(ctx context.Context, e Event) {
 	n.latest = e
 	n.health = weak.Make(health.FromContext(ctx))
 	n.timers = logTimersOf(ctx)
+	if restart.PauseOf(e.Err) != nil && !n.showsPause { // the line about the outage has usually just used up the limit
+		n.failed.next = time.Time{}
+	}
 	if n.enabled(ctx, e) {
 		n.writeLatest(ctx)
 	}
@@ -183,6 +188,7 @@ func (n *nodeLog) writeLatest(ctx context.Context) {
 		n.failed.next = time.Time{} // the next failure must correct this line at once
 	}
 	n.shown = e.Kind
+	n.showsPause = restart.PauseOf(e.Err) != nil
 	n.writing = true
 	n.mu.Unlock()
 	defer func() { // even if the logger panics

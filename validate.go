@@ -55,7 +55,7 @@ func (m *Mutex) checkConfig() error {
 	if err := m.checkOptions(); err != nil {
 		return err
 	}
-	if m.startDelay != 0 {
+	if m.terms.StartDelay != 0 {
 		return m.checkStartDelay()
 	}
 	return nil

@@ -79,6 +79,11 @@ func (c *conversation) later(step func(*conversation) (Answer, error)) func(cont
 	}
 }
 
+// laterKeyCheck returns the function that completes a request with [conversation.checkResentAcquire].
+func (c *conversation) laterKeyCheck(refused Answer) func(context.Context) (Answer, error) {
+	return c.later(func(c *conversation) (Answer, error) { return c.checkResentAcquire(refused) })
+}
+
 // failWith returns the function for a request that has already failed.
 func failWith(err error) func(context.Context) (Answer, error) {
 	return func(context.Context) (Answer, error) { return Answer{}, err }
@@ -109,10 +114,12 @@ func (c *conversation) complete(cmd prepared, first attempt) (Answer, error) {
 		return c.ask()
 	case err != nil:
 		return Answer{}, c.whyRefused(err)
-	case c.needsKeyCheck(cmd, reply):
-		return c.checkResentAcquire()
 	}
-	return c.read(cmd, reply)
+	a, err := c.read(cmd, reply)
+	if c.needsKeyCheck(cmd, a.State) {
+		return c.checkResentAcquire(a)
+	}
+	return a, err
 }
 
 // withoutOptionalKeys repeats the request after the server has denied access to the keys of the refused command.
@@ -126,8 +133,9 @@ func (c *conversation) withoutOptionalKeys(refused prepared, refusal error) (any
 }
 
 // needsKeyCheck reports whether cmd is a SET, and has found a key that an earlier attempt might have set.
-func (c *conversation) needsKeyCheck(cmd prepared, reply any) bool {
-	return cmd.isSet() && reply == nil && c.mayFindOwnKey()
+func (c *conversation) needsKeyCheck(cmd prepared, found State) bool {
+	namesNoOwner := cmd.isSet() || cmd.script == &lookSetScript
+	return namesNoOwner && found == Other && c.mayFindOwnKey()
 }
 
 // refusesKeys reports whether the server may have refused a command because of its keys. Only then
@@ -163,8 +171,8 @@ func (c *conversation) mayFindOwnKey() bool {
 
 // checkResentAcquire decides whether an Acquire request succeeded if it was sent twice and the
 // second attempt found an existing key. It reads the key to find out whether the first attempt
-// created the key.
-func (c *conversation) checkResentAcquire() (Answer, error) {
+// created the key. The argument is the answer to the second attempt.
+func (c *conversation) checkResentAcquire(refused Answer) (Answer, error) {
 	check := c.Request
 	check.Op = Check
 	a, err := c.stateAndTTL(c.eval(check.command(c.redis.keys.of(c.Name), 0, noBooking)))
@@ -172,11 +180,12 @@ func (c *conversation) checkResentAcquire() (Answer, error) {
 	case err != nil:
 		return Answer{}, err
 	case a.State == Yes:
-		return c.sentTwice(a.TTL)
+		a, err = c.sentTwice(a.TTL)
 	case a.State == Absent:
 		a = Answer{State: Other} // another client's key has expired in the meantime
 	}
-	return a, nil
+	a.Server, a.Origin = refused.Server, refused.Origin
+	return a, err
 }
 
 // sentTwice answers an Acquire that was sent twice, and has found its own value in the key.

@@ -8,8 +8,9 @@ import (
 	"github.com/redlatch/redlatch/internal/message"
 )
 
-// ErrQuarantined is returned by Ask, possibly wrapped, if the restart guard refuses an Acquire. The
-// node may have lost locks that have not expired yet: see Request.Guard.
+// ErrQuarantined means that a node grants no lock at present, because it may have lost locks that
+// have not expired yet. Ask returns it, possibly wrapped, if the restart guard refuses an Acquire: see
+// Request.Guard. The errors of a Locker also match it during the pause after a restart or a failover.
 var ErrQuarantined = errors.New("the restart guard allows no new locks on this server, since it may have lost locks")
 
 // Quarantined returns an error that matches [ErrQuarantined]. The argument is the time until the

@@ -97,12 +97,12 @@ func (r *Redis) Start(ctx context.Context, req *Request, wait time.Duration) (a 
 	}
 	c.sent = true
 	c.noteLoaded(cmd)
-	if c.needsKeyCheck(cmd, reply) { // Start sends only one command
-		return Answer{}, c.later((*conversation).checkResentAcquire)
-	}
 	answer, err := c.read(cmd, reply)
 	if err != nil {
 		return Answer{}, failWith(err)
+	}
+	if c.needsKeyCheck(cmd, answer.State) { // Start sends only one command
+		return Answer{}, c.laterKeyCheck(answer)
 	}
 	return answer, nil
 }
@@ -125,6 +125,9 @@ func (c *conversation) build() (prepared, error) {
 	}
 	k := c.redis.keys.of(c.Name)
 	plainTry := c.Op == Acquire && !c.Wait && !c.Explain && required == 0
+	if plainTry && c.looks() {
+		return c.prepare(&lookSetScript, c.lookSetCommand(k)), nil
+	}
 	if plainTry { // Exclusion: the server sets the key only if no other client has it (S1)
 		return prepared{args: []any{"SET", k.lock, c.Value, "NX", "PX", c.milliseconds()}}, nil
 	}

@@ -167,11 +167,13 @@ func (f *runFlags) config(name string, arguments []string) (hold.Config, error) 
 	if err != nil {
 		return hold.Config{}, err
 	}
+	options := []redlatch.Option{redlatch.WithMinHold(time.Duration(f.minHold))}
+	if f.flags.Changed("restart-guard") { // an explicit 0 turns off the pause after a restart
+		options = append(options, redlatch.WithRestartGuard(time.Duration(f.guard)))
+	}
 	return hold.Config{
 		Name: name, Permits: f.permits, Command: command, Environment: withoutPasswords(os.Environ()), Wait: wait, Expiry: time.Duration(f.expiry), Grace: time.Duration(f.grace),
-		Options: []redlatch.Option{
-			redlatch.WithMinHold(time.Duration(f.minHold)), redlatch.WithRestartGuard(time.Duration(f.guard)),
-		},
+		Options: options,
 		MaxHold: time.Duration(f.maxHold), StartDelay: time.Duration(f.delay), NoFence: f.noFence || f.shared, Shared: f.shared,
 		Watchdog: helper(self, watchdogName),
 		Witness:  func() *exec.Cmd { return helper(self, job.WitnessName) },

@@ -26,6 +26,7 @@ import (
 
 // StartWithRecovery is like [pool.Redis.Start], and passes the error of a request to the node's [Recovery].
 func (n *Node) StartWithRecovery(ctx context.Context, req pool.Request, wait time.Duration) (pool.Answer, func(context.Context) (pool.Answer, error)) {
+	n.adapt(&req)
 	a, finish := n.Redis.Start(ctx, &req, wait)
 	if finish == nil {
 		return a, nil

@@ -14,6 +14,7 @@ type Node struct {
 
 	Masters  Masters // nil unless the client can subscribe to the masters of a Redis Cluster
 	Recovery Recovery
+	Known    bool          // the client is one of its library, and not a mock that may know only SET NX
 	Client   traits.Traits // NewNode sets Starter and Late, and the driver sets the other fields
 }
 
@@ -38,7 +39,15 @@ func NewNode(client, shared any, state *State, c pool.Commander) *Node {
 
 // Ask implements [pool.Pool].
 func (n *Node) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	n.adapt(&req)
 	return n.Recovery.Ask(ctx, req, n.Redis.Ask)
+}
+
+// adapt removes from req what the client might not support.
+func (n *Node) adapt(req *pool.Request) {
+	if !n.Known {
+		req.Look = ""
+	}
 }
 
 // Listen implements [pool.Listener].

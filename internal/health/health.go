@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/redlatch/redlatch/internal/lock/restart"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -74,7 +75,9 @@ func (s *State) Record(op pool.Op, err error) {
 // showsRecovery reports whether a served operation ends the failure. Not every operation does: a full server refuses
 // acquires, but serves releases. The caller holds mu.
 func (s *State) showsRecovery(served pool.Op) bool {
-	switch {
+	switch pause := restart.PauseOf(s.err); {
+	case pause != nil: // other calls can have a shorter pause, or none
+		return !pause.Lasts()
 	case served == s.op, StopsEverything(s.err):
 		return true
 	case served == pool.Release:

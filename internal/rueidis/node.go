@@ -65,6 +65,7 @@ func NewBatchingNode(c Client) *driver.Node {
 // node returns a node that sends its commands through front, which is c or passes them to c.
 func (c *commander) node(front pool.Commander) *driver.Node {
 	n := driver.NewNode(c.client.ID, c.shared, c.State, front)
+	n.Known = len(c.client.Own) > 0
 	n.Client.Multiplexes = true
 	n.Client.Spreads = c.client.Cluster
 	if c.client.Nodes != nil {

@@ -184,7 +184,7 @@ func (s *Server) reply(c *session, args []string) string {
 		if keys > 1 && s.refusal != "" {
 			return "-" + s.refusal + "\r\n"
 		}
-		return s.script(s.loaded[args[1]], keys, args[3:])
+		return s.lookOrScript(s.loaded[args[1]], keys, args[3:])
 	}
 	return "-ERR unknown command\r\n"
 }
@@ -251,6 +251,8 @@ func (s *Server) script(name string, keys int, args []string) string {
 		return s.withFenceOrGuard(around, inner, keys, args)
 	}
 	switch name {
+	case "set":
+		return s.setInScript(args)
 	case "wait", "claim":
 		return s.wait(keys, args)
 	case "handover":

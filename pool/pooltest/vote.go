@@ -55,12 +55,7 @@ func (s *Server) withFenceOrGuard(around, inner string, keys int, args []string)
 		}
 	}
 	reply := s.script(inner, plain, append(append([]string{}, args[:plain]...), args[keys:len(args)-tail]...))
-	if elements, ok := strings.CutPrefix(reply, "*"); ok {
-		n, rest, _ := strings.Cut(elements, "\r\n")
-		count, _ := strconv.Atoi(n)
-		return fmt.Sprintf("*%d\r\n%s:%d\r\n", count+1, rest, first)
-	}
-	return reply
+	return withElement(reply, fmt.Sprintf(":%d\r\n", first))
 }
 
 // count issues a fencing token and checks the restart guard, if req asks for them. To let the

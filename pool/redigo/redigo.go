@@ -65,6 +65,7 @@ func NewBatchingPool(p Pool) pool.Pool {
 // node returns a node that sends its commands through front, which is c or passes them to c.
 func (c *commander) node(front pool.Commander) *driver.Node {
 	n := driver.NewNode(c.pool, c.shared, c.State, front)
+	n.Known = c.own != nil
 	n.Client.HasQueue = c.Pooled
 	n.Client.Waits = driver.Waits(c.own)
 	n.Client.Checkouts = func() uint32 { return uint32(c.own.Stats().WaitCount) } // redigo counts only after a wait

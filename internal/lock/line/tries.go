@@ -8,20 +8,21 @@ import (
 )
 
 // tries counts the tries of a call. A try is the end of a retry delay, whether or not the goroutine then sends a request.
-// Requests for other reasons do not count.
+// Requests for other reasons do not count, and neither do the tries during the pause of a server.
 type tries struct {
 	lock    *lease.Lock
 	rules   *waitRules
 	redsync compat
 	until   time.Time // when the last try is due, because of MaxWait
+	pause   *period   // see call.pause
 
 	current int
 	due     time.Time     // when the next try is due; zero if its delay has not begun
 	padding time.Duration // how much longer than its retry delay the latest request was put off: see [compat.padding]
 }
 
-func newTries(lock *lease.Lock, rules *waitRules, redsync compat) tries {
-	t := tries{lock: lock, rules: rules, redsync: redsync, until: rules.Span.since.Add(rules.MaxWait), current: 1}
+func newTries(lock *lease.Lock, rules *waitRules, redsync compat, pause *period) tries {
+	t := tries{lock: lock, rules: rules, redsync: redsync, until: rules.Span.since.Add(rules.MaxWait), pause: pause, current: 1}
 	t.count(time.Now(), true)
 	return t
 }
@@ -35,10 +36,10 @@ func (t *tries) count(now time.Time, seated bool) bool {
 	switch {
 	case !now.Before(t.until):
 		t.current = t.rules.Tries
-	case t.isDue(now):
-		t.current++
-	default:
+	case !t.isDue(now):
 		return false
+	case t.due.After(t.pause.end):
+		t.current++
 	}
 	t.due = time.Time{}
 	return true
@@ -51,6 +52,8 @@ func (t *tries) schedule(sends bool) time.Time {
 	case !sends && !t.observable():
 		t.due = time.Time{}
 	case !t.due.IsZero():
+	case t.pause.lasts(): // the user's delays are for the tries that count
+		t.due = earliest(t.pause.end, time.Now().Add(tryEvery))
 	case sends:
 		t.padding = t.redsync.padding(t.padding)
 		t.due = time.Now().Add(t.lock.WaitingDelay(t.current)).Add(t.padding)
@@ -67,7 +70,10 @@ func (t *tries) observable() bool { return t.rules.Tries != math.MaxInt || t.rul
 func (t *tries) isDue(now time.Time) bool { return !t.due.IsZero() && !now.Before(t.due) }
 
 // isLast reports whether the call fails if its next request does not lead to the lock.
-func (t *tries) isLast() bool { return t.current >= t.rules.Tries }
+func (t *tries) isLast() bool { return t.current >= t.rules.Tries && !t.outwaitsPause() }
+
+// outwaitsPause reports whether a server pauses, and the maximum wait is not over.
+func (t *tries) outwaitsPause() bool { return t.pause.lasts() && time.Now().Before(t.until) }
 
 // over reports whether the call may not wait any longer.
 func (t *tries) over() bool { return t.isLast() || !time.Now().Before(t.until) }

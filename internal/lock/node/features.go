@@ -43,9 +43,12 @@ func (n *Node) Queue() QueueState { return QueueState(n.queue.Load()) }
 
 // recordFeatures records which features the node supports, according to its answer to req.
 func (n *Node) recordFeatures(req *nodeRequest, a *pool.Answer, err error) {
+	if onlyLooked(a) {
+		return
+	}
 	if err == nil && !n.scripted.Load() {
 		n.served.Store(true)
-		n.scripted.Store(req.Op != pool.Acquire || req.Explain || req.Wait || req.NeedsFenceOrGuard())
+		n.scripted.Store(req.Op != pool.Acquire || req.Explain || req.Wait || req.NeedsFenceOrGuard() || a.Server != "")
 	}
 	if req.TestInbox {
 		n.recordTest(&req.Spec.Request, *a)

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/redlatch/redlatch/internal/health"
+	"github.com/redlatch/redlatch/internal/lock/restart"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -11,13 +12,15 @@ import (
 type reporter struct {
 	mu        sync.Mutex
 	state     health.State // written under mu
-	reported  bool         // the last report was a failure; guarded by mu
+	reported  error        // the last report; guarded by mu
 	reporting bool         // a goroutine is reporting a change, and will also report later ones; guarded by mu
 }
 
 // Observe records the result of op. The error is nil if the node served the request. The report callback receives the
 // error when the node begins to fail for this Locker, and nil when the node recovers. Each change is reported once, and
 // calls of the callback never overlap.
+//
+// A server that restarts first fails for another reason. That failure ends when the pause begins, so that the pause has a report.
 func (n *Node) Observe(op pool.Op, err error, report func(err error)) {
 	n.Server.Health.Record(op, err)
 	r := &n.reporter
@@ -32,9 +35,18 @@ func (n *Node) Observe(op pool.Op, err error, report func(err error)) {
 	}
 	r.reporting = true
 	defer func() { r.reporting = false }() // even if the callback panics
-	for r.reported != r.state.Failing() {
-		r.reported = r.state.Failing()
-		r.unlocked(report, r.state.Failure())
+	for {
+		failure := r.state.Failure()
+		beginsPause := restart.PauseOf(failure) != nil && restart.PauseOf(r.reported) == nil
+		switch {
+		case r.reported == nil && failure != nil:
+			r.reported = failure
+		case r.reported != nil && (failure == nil || beginsPause):
+			r.reported = nil
+		default:
+			return
+		}
+		r.unlocked(report, r.reported)
 	}
 }
 

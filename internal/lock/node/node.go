@@ -49,11 +49,20 @@ func New(c Description, s *Server, background *tasks.Group) *Node {
 }
 
 // Send sends q to the server, and returns the answer like [pool.Pool.Ask]. It adds the node's inbox to q, and learns from the
-// answer which features the server supports.
+// answer which features the server supports. A try fails with a [*restart.Pause] if the server may have lost locks.
 func (n *Node) Send(ctx context.Context, q *request.Spec, caller Caller) (pool.Answer, error) {
+	if q.Call.Pause > 0 {
+		return n.sendLooking(ctx, q, caller)
+	}
+	return n.send(ctx, q, caller, noLook)
+}
+
+// send implements Send for the given [pool.Request.Look].
+func (n *Node) send(ctx context.Context, q *request.Spec, caller Caller, look string) (pool.Answer, error) {
 	req := nodeRequest{Caller: caller}
 	req.Spec = *q // in the literal, q would be copied twice
 	n.address(&req.Spec)
+	req.SetLook(look)
 	a, err := n.trackSilence(ctx, &req)
 	n.recordFeatures(&req, &a, err)
 	return a, err

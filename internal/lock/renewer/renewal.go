@@ -9,6 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/lock/restart"
 	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/lock/tasks"
 )
@@ -174,8 +175,11 @@ func (r *Renewal) due() time.Time {
 	}
 	since := r.lease.Since()
 	interval := r.settings().Expiry / RenewalsPerExpiry
-	if r.began.After(since) {
+	if r.began.After(since) { // even a vigilant holder must not pile up requests on a silent server
 		return r.began.Add(interval)
+	}
+	if r.lease.Vigilant() {
+		interval = min(interval, restart.Vigil)
 	}
 	return since.Add(interval)
 }

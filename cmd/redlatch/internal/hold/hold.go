@@ -101,7 +101,7 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 	holder := owner.WithTime(owner.WithDelay(owner.Process(), c.StartDelay), time.Now())
 	options := append([]redlatch.Option{
 		redlatch.WithExpiry(c.Expiry), redlatch.WithGrace(c.Grace + KillMargin), redlatch.WithStartDelay(c.StartDelay),
-		redlatch.WithOwner(holder), redlatch.WithPermits(cmp.Or(c.Permits, 1)), w.observeServers,
+		redlatch.WithOwner(holder), redlatch.WithPermits(cmp.Or(c.Permits, 1)), w.observeServers, watchful,
 		redlatch.WithMaxHold(c.renewalLimit()),
 		redlatch.WithHooks(w.onEvent, func(_ context.Context, e redlatch.Event) {
 			if e.Kind == redlatch.Extended {

@@ -92,6 +92,9 @@ func (w *waiter) onEvent(_ context.Context, e redlatch.Event) {
 // restarts fails only once, although it first refuses connections and then waits for the restart guard.
 func (w *waiter) observeServers(m *redlatch.Mutex) { dropin.Of(m).Settings.Observe = w.observe }
 
+// watchful is an option that protects the command after a restart, as Lead is.
+func watchful(m *redlatch.Mutex) { dropin.Of(m).Settings.Watchful = true }
+
 // observe records the current failure of a server, or nil.
 func (w *waiter) observe(server int, failure error) {
 	w.mu.Lock()

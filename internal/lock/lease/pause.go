@@ -1,0 +1,73 @@
+package lease
+
+import (
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/restart"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// This file applies package restart to a lock.
+
+// Pause returns how long a server that may have lost locks has no vote. It is 0 if the user has chosen another protection, or
+// none.
+//
+// Exclusion: a lock that the server has lost is valid for up to one expiry.
+func (s *Terms) Pause() time.Duration {
+	if s.Unguarded || s.Guard != 0 || s.StartDelay != 0 {
+		return 0
+	}
+	return min(s.Expiry, restart.MaxPause)
+}
+
+// watchful reports whether the holder relies on package restart even if its process is new.
+func (s *Terms) watchful() bool { return s.Redsync.Watchful && s.Pause() > 0 }
+
+// WorkDelay returns how long the work waits after the lock has been acquired.
+//
+// Exclusion: a new process cannot tell a first start from a restart, so the holder of a lost lock needs time to notice the loss.
+func (k *Lock) WorkDelay() time.Duration {
+	if !k.watchful() {
+		return k.StartDelay
+	}
+	for _, n := range k.Nodes.All {
+		if n.Restarts.Young(time.Now()) {
+			return restart.Youth
+		}
+	}
+	return 0
+}
+
+// Vigilant reports whether the lock is renewed after each [restart.Vigil].
+func (l *Lease) Vigilant() bool {
+	k := l.lock
+	if !k.watchful() || k.Polling.Enabled {
+		return false
+	}
+	for _, n := range k.Nodes.All {
+		if n.Restarts.MayTell(time.Now()) {
+			return true
+		}
+	}
+	return false
+}
+
+// PauseLeft returns how long the try o would have to wait for the servers that pause. It returns 0 unless the quorum needs
+// one of them, and they can complete a quorum.
+func (k *Lock) PauseLeft(o *Outcome) (left time.Duration) {
+	if o.Errs == nil || !o.Unreachable() {
+		return 0
+	}
+	var failed quorum.Set
+	for i, err := range o.Errs {
+		if pause := restart.PauseOf(err); pause != nil {
+			left = max(left, pause.Left)
+		} else if err != nil {
+			failed = failed.With(i)
+		}
+	}
+	if k.Nodes.Rule.Judge(quorum.Votes{No: failed}) == quorum.Lost {
+		return 0
+	}
+	return left
+}

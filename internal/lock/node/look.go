@@ -1,0 +1,89 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/internal/lock/restart"
+	"github.com/redlatch/redlatch/internal/reworded"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// This file makes a try look who the server is. Package restart judges what the try sees.
+
+// noLook is the [pool.Request.Look] of a request that does not look.
+const noLook = ""
+
+// sendLooking implements [Node.Send] for a try that looks.
+func (n *Node) sendLooking(ctx context.Context, q *request.Spec, caller Caller) (pool.Answer, error) {
+	start := time.Now()
+	look := n.Restarts.Look(q.Call, start)
+	a, err := n.send(ctx, q, caller, look)
+	switch {
+	case look == noLook:
+		return a, err
+	case err != nil && mayRejectLook(err) && !n.Restarts.Works(): // Exclusion: a proxy replies with such errors while its server restarts
+		return n.repeatWithoutLook(ctx, q, caller, start, err)
+	}
+	if err = n.judge(q, &a, err); err == nil && onlyLooked(&a) {
+		return n.repeatOnNewServer(ctx, q, caller, start, a.Resent)
+	}
+	return a, err
+}
+
+// onlyLooked reports whether the server has told who it is, but has not run the acquire.
+func onlyLooked(a *pool.Answer) bool { return a.State == 0 && a.Server != "" }
+
+// judge returns the error of the try q, which has had the results a and err. It clears an answer that does not count.
+//
+// Exclusion: a server that may have lost locks has no vote, even if it has set the key.
+func (n *Node) judge(q *request.Spec, a *pool.Answer, err error) error {
+	if err != nil {
+		return err
+	}
+	seen := restart.Sighting{Server: a.Server, Origin: a.Origin, Name: q.Name, At: time.Now(), Rehashes: n.Rehashes}
+	pause := n.Restarts.Judge(seen, q.Call)
+	if pause != nil {
+		*a = pool.Answer{Resent: a.Resent}
+	}
+	return pause
+}
+
+// repeatOnNewServer sends the try q again, after it has met a server that is new to the client, but beyond suspicion.
+func (n *Node) repeatOnNewServer(ctx context.Context, q *request.Spec, caller Caller, start time.Time, resent bool) (pool.Answer, error) {
+	again := q.Repetition(start, resent)
+	a, err := n.send(ctx, &again, caller, pool.AnyServer)
+	a.Resent = a.Resent || resent
+	if resent && request.NoEffect(err) {
+		return a, errors.New(err.Error()) // the first sending may still have had an effect
+	}
+	err = n.judge(q, &a, err)
+	return a, err
+}
+
+// repeatWithoutLook sends the try q again, after its look has failed with the error refusal.
+func (n *Node) repeatWithoutLook(ctx context.Context, q *request.Spec, caller Caller, start time.Time, refusal error) (pool.Answer, error) {
+	again := q.Repetition(start, false) // a mock could not tell whether the key is that of the first sending
+	a, err := n.send(ctx, &again, caller, noLook)
+	mayHaveRun := !request.Refused(refusal)
+	a.Resent = a.Resent || mayHaveRun && a.State != pool.Yes
+	switch {
+	case err == nil:
+		_, definite := pool.Remedy(refusal)
+		n.Restarts.Refuse(definite, time.Now())
+	case request.NoEffect(err) && !request.NoEffect(refusal):
+		return a, refusal
+	}
+	return a, err
+}
+
+// mayRejectLook reports whether err can mean that a server, a proxy or a mock does not accept the script that looks.
+func mayRejectLook(err error) bool {
+	if errors.Is(err, pool.ErrNotSent) || errors.Is(err, pool.ErrClosed) || request.Unanswered(err) || reworded.LacksReply(err) {
+		return false
+	}
+	remedy, _ := pool.Remedy(err)
+	return pool.Forbidden(err) || remedy == ""
+}

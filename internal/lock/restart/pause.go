@@ -1,0 +1,44 @@
+package restart
+
+import (
+	"errors"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/message"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A Pause is the error of an acquire on a server that may have lost locks. It matches [pool.ErrQuarantined], and counts as a
+// refusal by the server.
+type Pause struct {
+	Left     time.Duration // as of the server's answer
+	Failover bool          // only the calls that can outwait the pause have this error
+
+	ends time.Time
+}
+
+// PauseOf returns the Pause that err is or wraps, or nil.
+func PauseOf(err error) *Pause {
+	if err == nil {
+		return nil // avoids allocating the variable below
+	}
+	var p *Pause
+	errors.As(err, &p)
+	return p
+}
+
+// Lasts reports whether the pause is still running.
+func (p *Pause) Lasts() bool { return time.Now().Before(p.ends) }
+
+func (p *Pause) Error() string { return p.Word(message.Style{}) }
+
+// Word implements [message.Wording].
+func (p *Pause) Word(s message.Style) string {
+	left := pool.QuarantineLeft(p) // rounded up
+	if p.Failover {
+		return s.Sprintf("the server has replaced another master and may have lost locks, so calls that can wait pause for another %v", left)
+	}
+	return s.Sprintf("the server has restarted and may have lost locks, so new locks pause for another %v", left)
+}
+
+func (p *Pause) Unwrap() error { return pool.Quarantined(p.Left) }

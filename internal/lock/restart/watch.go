@@ -1,0 +1,169 @@
+// Package restart remembers which servers a Redis client has reached, and decides whether a server may have lost locks that are
+// still valid. It sends nothing, and stores nothing on the servers: see [pool.Request.Look].
+//
+//	what the client sees                                 who pauses                  for how long
+//	its first server, or a server that tells nothing     no call
+//	a restart from an append-only file                   no call
+//	any other restart                                    every call                  one expiry from the server's start
+//	the successor of a master that it has just used      calls that can outwait it   one expiry and a second
+//	its first server, and that server has just started   a watchful holder's work    a second
+//
+// Invariant: no pause lasts longer than [MaxPause] and a second, by the client's own clock.
+package restart
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+)
+
+const (
+	// MaxPause limits the pause of a lock with a long expiry.
+	MaxPause = 30 * time.Second
+
+	// A watchful holder renews its lock after each Vigil, so it has noticed the loss of its key within Youth.
+	Vigil = 250 * time.Millisecond
+	Youth = time.Second
+
+	// keptFor is how long a master that is no longer seen is remembered at least.
+	keptFor = time.Hour
+
+	// doubtLasts is how long acquires do not look after a look has failed for an unknown reason.
+	doubtLasts = time.Minute
+)
+
+// A Call describes the call that an acquire belongs to.
+type Call struct {
+	Pause        time.Duration // the expiry of the lock, at most MaxPause; 0 if the call does not look
+	PatientUntil time.Time     // until when the call can wait; zero for a single try
+}
+
+// A Watch contains what one client has seen. The client can have several masters. The zero value is ready for use, and is safe
+// for concurrent use.
+type Watch struct {
+	// mu guards the fields below.
+	mu      sync.Mutex
+	masters []*master
+	first   time.Time // when a server first told who it is
+	all     string    // the pool.Request.Look that lists all masters
+	young   time.Time // until when a server that has no pause is younger than Youth
+
+	blind   bool      // the server does not tell who it is
+	doubted time.Time // until when acquires do not look
+}
+
+// Look returns the [pool.Request.Look] for an acquire of the call c. It is empty if the acquire must not look.
+func (w *Watch) Look(c Call, now time.Time) string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	pauses := func(m *master) bool { return m.pause(c, now).Left > 0 }
+	switch {
+	case !w.looks(now):
+		return ""
+	case w.masters == nil:
+		return pool.AnyServer
+	case slices.ContainsFunc(w.masters, pauses):
+		return list(slices.DeleteFunc(slices.Clone(w.masters), pauses))
+	}
+	return w.all
+}
+
+// looks reports whether acquires ask who the server is. The caller holds mu.
+func (w *Watch) looks(now time.Time) bool { return !w.blind && !now.Before(w.doubted) }
+
+// list returns the pool.Request.Look that lets the given masters grant a lock.
+func list(masters []*master) string {
+	look := "-"
+	for _, m := range masters {
+		look += " " + m.id
+	}
+	return look
+}
+
+// A Sighting is the answer to an acquire that has looked.
+type Sighting struct {
+	Server string       // see [pool.Answer]
+	Origin *pool.Origin // see [pool.Answer]
+	Name   string       // of the lock
+	At     time.Time    // read after the answer has arrived
+
+	Rehashes bool // the client moves names between independent servers: see [pool.Rehasher]
+}
+
+// Judge records s. It returns a [*Pause] if the server has no vote for the call c, and otherwise nil.
+func (w *Watch) Judge(s Sighting, c Call) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if s.Server == "" {
+		w.blind = true
+		return nil
+	}
+	m := w.find(s.Server)
+	if m == nil && s.Origin == nil { // the request has listed a master that was forgotten since
+		return nil
+	}
+	if m == nil {
+		m = w.meet(s)
+	}
+	m.seen, m.name = s.At, s.Name
+	if p := m.pause(c, s.At); p.Left > 0 {
+		pause := p // only this copy escapes to the heap
+		return &pause
+	}
+	return nil
+}
+
+// find returns the master with the given id, or nil. The caller holds mu.
+func (w *Watch) find(id string) *master {
+	for _, m := range w.masters {
+		if m.id == id {
+			return m
+		}
+	}
+	return nil
+}
+
+// add remembers m, and forgets the masters that have been gone for long. The caller holds mu.
+func (w *Watch) add(m *master, now time.Time) {
+	w.masters = slices.DeleteFunc(w.masters, func(old *master) bool { return now.Sub(old.seen) > keptFor })
+	w.masters = append(w.masters, m)
+	w.all = list(w.masters)
+	w.doubted = time.Time{}
+}
+
+// Works reports whether a look has ever succeeded.
+func (w *Watch) Works() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.masters != nil
+}
+
+// Refuse records that the server has served an acquire only without a look. A definite refusal lasts for the life of the
+// client. Refuse does nothing once a look has succeeded.
+func (w *Watch) Refuse(definite bool, now time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case w.masters != nil:
+	case definite:
+		w.blind = true
+	default:
+		w.doubted = now.Add(doubtLasts)
+	}
+}
+
+// MayTell returns false if the server is known not to tell who it is.
+func (w *Watch) MayTell(now time.Time) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.looks(now)
+}
+
+// Young reports whether a server has just started, and the client cannot tell whether it has replaced another one.
+func (w *Watch) Young(now time.Time) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return now.Before(w.young)
+}

@@ -1,0 +1,50 @@
+-- Reads who the server is, and runs an acquire unless the client has not cleared that server. The acquire is the function
+-- ask here.
+--
+-- KEYS     those of ask
+-- ARGV     those of ask; then the ids that the client has cleared, or '*' for any server, or '' to run only ask
+--
+-- Reply: that of ask, which is empty if ask has not run, with one more element:
+--   ''                                        the server does not tell who it is
+--   'ID'                                      the client has listed this id
+--   'ID RUN PREDECESSOR MODE UPTIME MS AOF'   the client has not listed it
+-- An id is the start of a replication id, which changes with each start and each promotion. MS is the part of the server's
+-- clock below a second. AOF is the size of an append-only file that the server has started from, or 0.
+
+local cleared = table.remove(ARGV)
+if cleared == '' then
+	return ask()
+end
+
+-- info returns a section of INFO, or ''. A denied command would be logged, and can raise an alarm.
+local function info(section)
+	if redis.acl_check_cmd and select(2, pcall(redis.acl_check_cmd, 'INFO', section)) ~= true then
+		return ''
+	end
+	local ok, text = pcall(redis.pcall, 'INFO', section) -- old miniredis raises an error
+	return ok and type(text) == 'string' and text or ''
+end
+
+local replication = info('replication')
+local _, last = string.find(replication, 'master_replid:', 1, true)
+local seen = last and string.sub(replication, last + 1, last + 10) or ''
+
+if last and not string.find(cleared, seen, 1, true) then
+	local server = info('server')
+	local run, uptime = string.match(server, 'run_id:(%x+)'), string.match(server, 'uptime_in_seconds:(%-?%d+)')
+	local predecessor = string.sub(string.match(replication, 'master_replid2:(%x+)') or '0', 1, 10)
+	local mode = string.match(server, '_mode:(%a+)') or 'unknown'
+	local ms = string.match(server, 'server_time_usec:%d-(%d%d%d)%d%d%d%s') or '0'
+	-- Only loading and rewriting set the base size.
+	local aof = string.match(info('persistence'), 'aof_last_rewrite_time_sec:%-1.-aof_current_size:(%d+).-aof_base_size:[1-9]')
+	seen = run and uptime and table.concat({ seen, run, predecessor, mode, uptime, ms, aof or '0' }, ' ') or ''
+	if seen ~= '' and cleared ~= '*' and string.find(replication, 'role:master', 1, true) then -- a replica must reply READONLY
+		return { seen }
+	end
+end
+
+local reply = ask()
+if not reply.err then
+	reply[#reply + 1] = seen
+end
+return reply
