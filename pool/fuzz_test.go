@@ -437,7 +437,7 @@ func hasFenceAndGuard(req Request, a Answer, sent []exchange) bool {
 	switch command(last) {
 	case "vote+acquire", "vote+wait":
 		tokens := map[bool]int{true: 1}[req.Fenced]
-		asked := fmt.Sprint(last.args[len(last.args)-3:]) == fmt.Sprint([]any{tokens, req.Fence, req.Guard.Milliseconds()})
+		asked := fmt.Sprint(last.args[len(last.args)-4:]) == fmt.Sprint([]any{tokens, req.Fence, req.Guard.Milliseconds(), req.Look})
 		return asked && (a.State != Yes || reply[len(reply)-1] == int64(a.Fence))
 	}
 	return false

@@ -39,13 +39,13 @@ func TestVote(t *testing.T) {
 	extendPlain.Op, extendPlain.Fenced, extendPlain.Guard = Extend, true, time.Second
 	others.Op = Check
 
-	const (
-		voteFenced  = shaVote + "2 k k:redlatch:{k}:fence v 1500 1 0 0"
-		voteGuarded = shaVote + "2 k {redlatch}:guard v 1500 0 0 9"
-		voteAll     = shaVote + "3 k k:redlatch:{k}:fence {redlatch}:guard v 1500 1 7 9"
-		waitVote    = shaWaits + "3 k k:redlatch:{k}:fence {redlatch}:guard v 1500 in 2000000 89700 listens  1 7 9"
-		waitAll     = shaWaits + "4 k k:redlatch:{k}:queue k:redlatch:{k}:fence {redlatch}:guard v 1500 in 2000000 89700 queue listens  1 7 9"
-		waitGuard   = shaWaits + "3 k k:redlatch:{k}:queue {redlatch}:guard v 1500  0 89700 queue  0 0 9"
+	const ( // the last argument is the empty Request.Look
+		voteFenced  = shaVote + "2 k k:redlatch:{k}:fence v 1500 1 0 0 "
+		voteGuarded = shaVote + "2 k {redlatch}:guard v 1500 0 0 9 "
+		voteAll     = shaVote + "3 k k:redlatch:{k}:fence {redlatch}:guard v 1500 1 7 9 "
+		waitVote    = shaWaits + "3 k k:redlatch:{k}:fence {redlatch}:guard v 1500 in 2000000 89700 listens  1 7 9 "
+		waitAll     = shaWaits + "4 k k:redlatch:{k}:queue k:redlatch:{k}:fence {redlatch}:guard v 1500 in 2000000 89700 queue listens  1 7 9 "
+		waitGuard   = shaWaits + "3 k k:redlatch:{k}:queue {redlatch}:guard v 1500  0 89700 queue  0 0 9 "
 	)
 	yes := Answer{State: Yes, Fence: 42}
 	for _, test := range []struct {
@@ -61,7 +61,7 @@ func TestVote(t *testing.T) {
 		{"fences, refused", fenced, []any{found(0, 250, "w", 0)}, Answer{State: Other, Owner: "w", TTL: 250 * time.Millisecond}, nil, []string{voteFenced}},
 		{"fences, reply lost, mine", fenced, []any{errClosed, found(0, 1499, "v", 42)}, Answer{State: Yes, Owner: "v", Fence: 42, Resent: true}, nil, []string{voteFenced, voteFenced}},
 		{"fences, reply lost, another's with the same value", fenced, []any{errClosed, found(0, 900, "v", 42)}, Answer{State: Other, Owner: "v", TTL: 900 * time.Millisecond, Resent: true}, nil, []string{voteFenced, voteFenced}},
-		{"fences of a reused value, reply lost", reused, []any{errClosed, found(0, 1499, "v", 42)}, Answer{Resent: true}, errReused, []string{shaVote + "2 k k:redlatch:{k}:fence v 1500 1 0 0", shaVote + "2 k k:redlatch:{k}:fence v 1500 1 0 0"}},
+		{"fences of a reused value, reply lost", reused, []any{errClosed, found(0, 1499, "v", 42)}, Answer{Resent: true}, errReused, []string{shaVote + "2 k k:redlatch:{k}:fence v 1500 1 0 0 ", shaVote + "2 k k:redlatch:{k}:fence v 1500 1 0 0 "}},
 		{"yes, token 0", fenced, []any{found(1, 0, "", 0)}, Answer{}, errAny, []string{voteFenced}},
 		{"yes, no token in the reply", fenced, []any{found(1, 0, "")}, Answer{}, errAny, []string{voteFenced}},
 		{"reply of a SET", fenced, []any{"OK"}, Answer{}, errAny, []string{voteFenced}},
@@ -73,15 +73,15 @@ func TestVote(t *testing.T) {
 		{"two tokens", fenced, []any{integers(1, 0, 42, 43)}, Answer{}, errAny, []string{voteFenced}},
 		{"absent", fenced, []any{found(-1, 0, "", 42)}, Answer{}, errAny, []string{voteFenced}},
 		{"a key of another type", fenced, []any{wrong}, Answer{}, wrong, []string{voteFenced}},
-		{"greater than", fence, []any{found(1, 0, "", 0)}, Answer{State: Yes}, nil, []string{shaVote + "2 k k:redlatch:{k}:fence v 1500 0 7 0"}},
-		{"greater than, with a token", fence, []any{found(1, 0, "", 42)}, Answer{}, errAny, []string{shaVote + "2 k k:redlatch:{k}:fence v 1500 0 7 0"}},
+		{"greater than", fence, []any{found(1, 0, "", 0)}, Answer{State: Yes}, nil, []string{shaVote + "2 k k:redlatch:{k}:fence v 1500 0 7 0 "}},
+		{"greater than, with a token", fence, []any{found(1, 0, "", 42)}, Answer{}, errAny, []string{shaVote + "2 k k:redlatch:{k}:fence v 1500 0 7 0 "}},
 		{"forbidden", fenced, []any{noPerm}, Answer{}, noPerm, []string{voteFenced}},
 
 		{"guarded", guarded, []any{found(1, 0, "", 0)}, Answer{State: Yes, Guarded: true}, nil, []string{voteGuarded}},
 		{"guarded, refused", guarded, []any{found(0, 250, "w", 0)}, Answer{State: Other, Owner: "w", TTL: 250 * time.Millisecond}, nil, []string{voteGuarded}},
 		{"guarded, with a token", guarded, []any{found(1, 0, "", 42)}, Answer{}, errAny, []string{voteGuarded}},
 		{"guarded, negative token", guarded, []any{found(1, 0, "", -1)}, Answer{}, errAny, []string{voteGuarded}},
-		{"guarded for ever", wide, []any{found(1, 0, "", 0)}, Answer{State: Yes, Guarded: true}, nil, []string{shaVote + "2 k {redlatch}:guard v 1500 0 0 9223372036854"}},
+		{"guarded for ever", wide, []any{found(1, 0, "", 0)}, Answer{State: Yes, Guarded: true}, nil, []string{shaVote + "2 k {redlatch}:guard v 1500 0 0 9223372036854 "}},
 		{"quarantined", guarded, []any{quarantine}, Answer{}, ErrQuarantined, []string{voteGuarded}},
 		{"no cluster", guarded, []any{crossSlot}, Answer{}, crossSlot, []string{voteGuarded}},
 		{"no information", guarded, []any{noInfo}, Answer{}, noInfo, []string{voteGuarded}},
@@ -95,7 +95,7 @@ func TestVote(t *testing.T) {
 		{"the queue is refused, and the rest", wait, []any{noPerm, noInfo}, Answer{}, noInfo, []string{waitAll, waitVote}},
 		{"the queue is refused, and a yes without a token", wait, []any{crossSlot, waiting(1, 0, 0, "", "")}, Answer{}, errAny, []string{waitAll, waitVote}},
 		{"quarantined while it waits", waitGuarded, []any{quarantine}, Answer{}, ErrQuarantined, []string{waitGuard}},
-		{"guarded, no queue possible", braced, []any{append(waiting(1, 0, 0, "", ""), int64(0))}, Answer{State: Yes, Guarded: true}, nil, []string{shaWaits + "2 } {redlatch}:guard v 1500  0 89700  0 0 9"}},
+		{"guarded, no queue possible", braced, []any{append(waiting(1, 0, 0, "", ""), int64(0))}, Answer{State: Yes, Guarded: true}, nil, []string{shaWaits + "2 } {redlatch}:guard v 1500  0 89700  0 0 9 "}},
 
 		{"extend", extend, []any{int64(1)}, Answer{State: Yes, Fence: 7}, nil, []string{shaRaise + "7"}},
 		{"extend, key of another client", extend, []any{int64(0)}, Answer{State: Other}, nil, []string{shaRaise + "7"}},

@@ -549,8 +549,8 @@ func TestExternalPoolSendsOneCommand(t *testing.T) {
 	if err := rs.NewMutex(name).TryLock(); err == nil {
 		t.Error("two clients hold the lock")
 	}
-	if s.Count("SET") != 2 || s.Count("GET") != 0 {
-		t.Errorf("got %d SET and %d GET, want 2 and 0", s.Count("SET"), s.Count("GET"))
+	if s.Count("EVALSHA") != 2 || s.Count("GET") != 0 {
+		t.Errorf("got %d EVALSHA and %d GET, want 2 and 0", s.Count("EVALSHA"), s.Count("GET"))
 	}
 }
 

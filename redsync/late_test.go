@@ -15,6 +15,9 @@ import (
 // earlyUntil makes Until come after half of the time for which the nodes keep the key.
 var earlyUntil = redsync.WithDriftFactor(0.5)
 
+// noPause lets a mutex acquire a lock on a node that has just restarted.
+var noPause = redsync.WithRedlatch(redlatch.WithRestartGuard(0))
+
 func onOneAndThree(t *testing.T, f func(w *world)) {
 	for _, n := range []int{1, 3} {
 		t.Run(fmt.Sprint("N=", n), func(t *testing.T) { inWorld(t, n, f) })
@@ -79,7 +82,7 @@ func TestLateExtendLeavesALostKeyToTheTopUp(t *testing.T) {
 // The nodes report the missing key just before Until, and a request to set it again arrives after Until.
 func TestKeyThatReturnsAfterUntilNeedsANewToken(t *testing.T) {
 	onOneAndThree(t, func(w *world) {
-		m := w.lock(redsync.WithSetNXOnExtend(), redsync.WithRedlatch(redlatch.WithFence()))
+		m := w.lock(noPause, redsync.WithSetNXOnExtend(), redsync.WithRedlatch(redlatch.WithFence()))
 		old := m.Redlatch().Fence()
 		time.Sleep(time.Until(m.Until()) - 150*time.Millisecond)
 		for _, node := range w.nodes {
@@ -95,7 +98,7 @@ func TestKeyThatReturnsAfterUntilNeedsANewToken(t *testing.T) {
 
 func TestLateExtendAcquiresBesideADeadNode(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
-		m := w.lock(earlyUntil, redsync.WithSetNXOnExtend())
+		m := w.lock(noPause, earlyUntil, redsync.WithSetNXOnExtend())
 		time.Sleep(time.Until(m.Until()))
 		w.nodes[0].Clear()
 		w.faulty[1].Refuse(errors.New("down"))
@@ -106,7 +109,7 @@ func TestLateExtendAcquiresBesideADeadNode(t *testing.T) {
 // The first Extend fails to replace the expired lock, and leaves pending releases of its keys.
 func TestLateExtendCountsNoKeyWithAPendingRelease(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
-		m := w.lock(earlyUntil, redsync.WithSetNXOnExtend())
+		m := w.lock(noPause, earlyUntil, redsync.WithSetNXOnExtend())
 		time.Sleep(time.Until(m.Until()))
 		w.nodes[0].Clear()
 		w.faulty[1].Refuse(errors.New("down"))
@@ -128,7 +131,7 @@ func TestLateExtendCountsNoKeyWithAPendingRelease(t *testing.T) {
 // The first Extend sets the missing key again, but gives up on the answer after Until.
 func TestLateExtendCountsNoKeyOfAnAbandonedRestore(t *testing.T) {
 	onOneAndThree(t, func(w *world) {
-		m := w.lock(redsync.WithSetNXOnExtend())
+		m := w.lock(noPause, redsync.WithSetNXOnExtend())
 		old := m.Value()
 		time.Sleep(time.Until(m.Until()) - 200*time.Millisecond)
 		for _, node := range w.nodes {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/lock/restart"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -58,6 +59,9 @@ func (f *findings) walk(err error) {
 
 // originalError returns the error of a node as its client library returned it.
 func originalError(err error) error {
+	if restart.PauseOf(err) != nil { // no client library has returned this error
+		return err
+	}
 	var refusal *pool.ServerError
 	if errors.As(err, &refusal) && refusal.Err != nil {
 		return refusal.Err

@@ -11,7 +11,10 @@ import (
 func TestEachScriptHasItsRole(t *testing.T) {
 	scripts := pool.Scripts()
 	for want, names := range map[role.Role][]string{
-		role.Acquires: {"acquire", "wait", "claim", "join+wait", "vote+acquire", "vote+wait", "counterttl+vote+acquire", "counterttl+vote+wait"},
+		role.Acquires: {
+			"acquire", "wait", "claim", "join+wait", "vote+acquire", "vote+wait", "counterttl+vote+acquire", "counterttl+vote+wait",
+			"look+set", "look+acquire", "look+wait", "look+claim",
+		},
 		role.Releases: {"release", "handover", "pass", "retain", "depart+handover", "depart+release"},
 		role.Repeatable: {
 			"extend", "raise+extend", "counterttl+raise+extend", "stay", "check", "permit", "register",

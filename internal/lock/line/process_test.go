@@ -270,7 +270,7 @@ func TestQueuedGoroutineReleasesItsVotes(t *testing.T) {
 		time.Sleep(time.Millisecond / 2)
 		all = append(all, w.StartLock(w.NewMutex()))
 		time.Sleep(time.Second)
-		w.Nodes[0].Clear()
+		w.Evict(0)
 		<-all[0].Done
 		if all[0].Took > 1300*time.Millisecond {
 			t.Errorf("Lock took %v, want at most 1.3s", all[0].Took)

@@ -201,7 +201,7 @@ func TestSubscriptionToAnOldMaster(t *testing.T) {
 		}
 		var all []*locktest.Waiter
 		for _, l := range lockers {
-			all = append(all, w.StartLock(l.NewMutex(locktest.Name)))
+			all = append(all, w.StartLock(l.NewMutex(locktest.Name, locktest.NoPause)))
 			time.Sleep(time.Millisecond)
 		}
 		time.Sleep(time.Minute)
@@ -237,7 +237,7 @@ func TestLostSubscriptionCountsAtOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.Take(0)
-		g := w.StartLock(w.NewMutex())
+		g := w.StartLock(w.NewMutex(locktest.NoPause))
 		time.Sleep(time.Second)
 		l.takeSent()
 		l.mu.Lock()

@@ -206,7 +206,7 @@ func TestSplitVoteWithoutTheValuesOfCompetitors(t *testing.T) {
 		w.Take(0)
 		m := redlatch.New(withoutOwners(w.Faulty[0]), w.Faulty[1], w.Faulty[2]).NewMutex(locktest.Name, redlatch.WithNoWait())
 		g := w.StartLock(m)
-		w.Nodes[0].Clear() // the competitor gives its vote back
+		w.Evict(0) // the competitor gives its vote back
 		<-g.Done
 		w.Must(g.Err)
 	})

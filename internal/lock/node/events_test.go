@@ -289,9 +289,7 @@ func TestFailedCallsAreNotDegraded(t *testing.T) {
 		w.Faulty[2].Refuse(locktest.ErrDown)
 		m := w.Lock(redlatch.WithHooks(recorder.Hook))
 		recorder.Take()
-		for _, node := range w.Nodes {
-			node.Clear()
-		}
+		w.Evict(w.All()...)
 		w.WantErr(m.Extend(w.Context()), redlatch.ErrLost)
 		w.WantErr(m.Unlock(w.Context()), redlatch.ErrLost)
 		w.Take(0, 1)

@@ -27,7 +27,7 @@ func (n *Node) sendLooking(ctx context.Context, q *request.Spec, caller Caller) 
 	case err != nil && mayRejectLook(err) && !n.Restarts.Works(): // Exclusion: a proxy replies with such errors while its server restarts
 		return n.repeatWithoutLook(ctx, q, caller, start, err)
 	}
-	if err = n.judge(q, &a, err); err == nil && onlyLooked(&a) {
+	if err = n.judge(q, start, &a, err); err == nil && onlyLooked(&a) {
 		return n.repeatOnNewServer(ctx, q, caller, start, a.Resent)
 	}
 	return a, err
@@ -36,14 +36,14 @@ func (n *Node) sendLooking(ctx context.Context, q *request.Spec, caller Caller) 
 // onlyLooked reports whether the server has told who it is, but has not run the acquire.
 func onlyLooked(a *pool.Answer) bool { return a.State == 0 && a.Server != "" }
 
-// judge returns the error of the try q, which has had the results a and err. It clears an answer that does not count.
+// judge returns the error of the try q, which has begun at start, and has had the results a and err. It clears an answer that does not count.
 //
 // Exclusion: a server that may have lost locks has no vote, even if it has set the key.
-func (n *Node) judge(q *request.Spec, a *pool.Answer, err error) error {
+func (n *Node) judge(q *request.Spec, start time.Time, a *pool.Answer, err error) error {
 	if err != nil {
 		return err
 	}
-	seen := restart.Sighting{Server: a.Server, Origin: a.Origin, Name: q.Name, At: time.Now(), Rehashes: n.Rehashes}
+	seen := restart.Sighting{Server: a.Server, Origin: a.Origin, Name: q.Name, Sent: start, At: time.Now(), Rehashes: n.Rehashes}
 	pause := n.Restarts.Judge(seen, q.Call)
 	if pause != nil {
 		*a = pool.Answer{Resent: a.Resent}
@@ -59,7 +59,7 @@ func (n *Node) repeatOnNewServer(ctx context.Context, q *request.Spec, caller Ca
 	if resent && request.NoEffect(err) {
 		return a, errors.New(err.Error()) // the first sending may still have had an effect
 	}
-	err = n.judge(q, &a, err)
+	err = n.judge(q, start, &a, err)
 	return a, err
 }
 

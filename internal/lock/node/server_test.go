@@ -104,7 +104,7 @@ func TestPendingReleaseSparesTheLockOfAnotherLocker(t *testing.T) {
 		m := w.Lock(sameValue)
 		w.Faulty[0].Refuse(pool.ErrNotSent)
 		w.WantErr(m.Unlock(w.Context()), redlatch.ErrNotReleased)
-		w.LoseData(w.Nodes)
+		w.Evict(w.All()...)
 		w.Faulty[0].Refuse(nil)
 		next := redlatch.New(w.Pools(0)...).NewMutex(locktest.Name, sameValue)
 		w.Must(next.TryLock(w.Context()))

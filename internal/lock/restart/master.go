@@ -16,7 +16,7 @@ const (
 // A master is a server under one [pool.Answer.Server].
 type master struct {
 	id, run  string
-	seen     time.Time // when it last answered a look
+	seen     time.Time // when the latest look that it has answered was sent
 	name     string    // the lock of that look
 	replaced bool      // the client has met its successor
 
@@ -73,7 +73,7 @@ func (w *Watch) meet(s Sighting) *master {
 	}
 
 	if w.masters == nil {
-		w.first = s.At
+		w.first = s.Sent
 	}
 	w.add(m, s.At)
 	return m

@@ -30,8 +30,8 @@ const (
 	// keptFor is how long a master that is no longer seen is remembered at least.
 	keptFor = time.Hour
 
-	// doubtLasts is how long acquires do not look after a look has failed for an unknown reason.
-	doubtLasts = time.Minute
+	// maxDoubt limits how long acquires do not look after looks have failed for an unknown reason.
+	maxDoubt = time.Minute
 )
 
 // A Call describes the call that an acquire belongs to.
@@ -46,11 +46,12 @@ type Watch struct {
 	// mu guards the fields below.
 	mu      sync.Mutex
 	masters []*master
-	first   time.Time // when a server first told who it is
+	first   time.Time // when the first look that has succeeded was sent
 	all     string    // the pool.Request.Look that lists all masters
 	young   time.Time // until when a server that has no pause is younger than Youth
 
 	blind   bool      // the server does not tell who it is
+	refused time.Time // when a look first failed for an unknown reason
 	doubted time.Time // until when acquires do not look
 }
 
@@ -87,6 +88,7 @@ type Sighting struct {
 	Server string       // see [pool.Answer]
 	Origin *pool.Origin // see [pool.Answer]
 	Name   string       // of the lock
+	Sent   time.Time    // read before the acquire was sent
 	At     time.Time    // read after the answer has arrived
 
 	Rehashes bool // the client moves names between independent servers: see [pool.Rehasher]
@@ -107,7 +109,9 @@ func (w *Watch) Judge(s Sighting, c Call) error {
 	if m == nil {
 		m = w.meet(s)
 	}
-	m.seen, m.name = s.At, s.Name
+	if !s.Sent.Before(m.seen) { // Exclusion: after a slow answer, s.At could make a restart look like a failover
+		m.seen, m.name = s.Sent, s.Name
+	}
 	if p := m.pause(c, s.At); p.Left > 0 {
 		pause := p // only this copy escapes to the heap
 		return &pause
@@ -141,7 +145,8 @@ func (w *Watch) Works() bool {
 }
 
 // Refuse records that the server has served an acquire only without a look. A definite refusal lasts for the life of the
-// client. Refuse does nothing once a look has succeeded.
+// client. Any other one may be an accident, so it lasts only as long as such refusals have been going on. Refuse does nothing
+// once a look has succeeded.
 func (w *Watch) Refuse(definite bool, now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -149,8 +154,10 @@ func (w *Watch) Refuse(definite bool, now time.Time) {
 	case w.masters != nil:
 	case definite:
 		w.blind = true
+	case w.refused.IsZero():
+		w.refused = now
 	default:
-		w.doubted = now.Add(doubtLasts)
+		w.doubted = now.Add(min(now.Sub(w.refused), maxDoubt))
 	}
 }
 

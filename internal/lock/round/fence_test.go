@@ -105,7 +105,7 @@ func TestFencingTokensRiseOverRestarts(t *testing.T) {
 			r := risingTokens{World: w}
 			lockers := []*redlatch.Locker{w.Locker, w.NewProcess().Locker, w.NewProcess().Locker}
 			for range 30 {
-				m := lockers[random.IntN(len(lockers))].NewMutex(locktest.Name, redlatch.WithFence())
+				m := lockers[random.IntN(len(lockers))].NewMutex(locktest.Name, redlatch.WithFence(), locktest.NoPause)
 				w.Must(m.Lock(w.Context()))
 				r.next(m.Fence())
 				if random.IntN(2) == 0 && len(w.Nodes) > 1 { // these nodes may or may not have had the key

@@ -66,7 +66,7 @@ func TestNextLockWaitsForTheReleaseOfItsValue(t *testing.T) {
 		delay(2 * time.Second)
 		w.WantErr(within(w, time.Millisecond, newMutex(locktest.Name).Lock), context.DeadlineExceeded)
 		time.Sleep(2 * time.Second)
-		w.LoseData(w.Nodes)
+		w.Evict(w.All()...)
 		delay(0)
 		w.WantDuration(0, func() { w.Must(newMutex("other").Lock(w.Context())) })
 		w.WantErr(within(w, time.Millisecond, newMutex(locktest.Name).Lock), context.DeadlineExceeded)

@@ -405,7 +405,7 @@ func TestLostDoKeepsTheNextLock(t *testing.T) {
 		next := &locktest.Waiter{}
 		err := w.Locker.Do(w.Context(), locktest.Name, func(ctx context.Context) error {
 			m = redlatch.FromContext(ctx)
-			w.LoseData(w.Nodes)
+			w.Evict(w.All()...)
 			w.Must(m.TryLock(w.Context()))
 			next = w.QueueGoroutines(w.Locker, 1, locktest.LongExpiry...)[0]
 			return nil

@@ -52,7 +52,7 @@ func TestFeatureThatCannotWorkIsRefusedAtOnce(t *testing.T) {
 	} {
 		locktest.Run(t, 1, func(w *locktest.World) {
 			w.Locker = redlatch.New(pool.NewRedis(test.client))
-			w.Lock() // the server has served this client, but without the feature
+			w.Lock(locktest.NoPause) // the server has served this client, but without the feature
 			start := time.Now()
 			err := w.NewMutex(test.option, redlatch.WithMaxWait(time.Second)).Lock(w.Context())
 			w.WantErr(err, redlatch.ErrNoQuorum)

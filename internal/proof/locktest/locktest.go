@@ -157,7 +157,20 @@ func (w *World) Free() {
 	}
 }
 
-// LoseData deletes all data on the given nodes, after pending requests have arrived there.
+// Evict deletes the keys of writers on the given nodes, after pending requests have arrived there. Unlike after
+// [World.LoseData], the nodes do not pause.
+func (w *World) Evict(nodes ...int) {
+	w.Helper()
+	synctest.Wait()
+	for _, i := range nodes {
+		for name, value := range w.Nodes[i].Keys() {
+			_, err := w.Nodes[i].Ask(context.Background(), pool.Request{Op: pool.Release, Name: name, Value: value})
+			w.Must(err)
+		}
+	}
+}
+
+// LoseData restarts the given nodes without their data, after pending requests have arrived there.
 func (w *World) LoseData(nodes []*memory.Node) {
 	synctest.Wait()
 	for _, node := range nodes {
