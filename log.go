@@ -32,7 +32,8 @@ import (
 // skipped since the previous line of the same kind.
 //
 // The last line about a server shows its state. A failure that follows a logged recovery is therefore logged at once, and a
-// skipped recovery is logged when the ten seconds have passed, or by [Locker.Close]. No delayed line of a Locker follows its
+// skipped recovery is logged when the ten seconds have passed, or by [Locker.Close]. The pause after a restart or a
+// failover is logged at once too. No delayed line of a Locker follows its
 // Close. Later calls and held locks still log their events, and so do the requests that Close has given up waiting for.
 //
 // The Hook knows a server by its index. Pass the same Hook to all Lockers with the same servers, such as a Locker for each

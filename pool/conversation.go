@@ -180,12 +180,14 @@ func (c *conversation) checkResentAcquire(refused Answer) (Answer, error) {
 	case err != nil:
 		return Answer{}, err
 	case a.State == Yes:
-		a, err = c.sentTwice(a.TTL)
+		if a, err = c.sentTwice(a.TTL); err != nil {
+			return Answer{}, err
+		}
 	case a.State == Absent:
 		a = Answer{State: Other} // another client's key has expired in the meantime
 	}
 	a.Server, a.Origin = refused.Server, refused.Origin
-	return a, err
+	return a, nil
 }
 
 // sentTwice answers an Acquire that was sent twice, and has found its own value in the key.

@@ -102,10 +102,12 @@ func (req *Request) looked(reply any, read func(any) (Answer, error)) (a Answer,
 		return Answer{}, unexpected(Acquire, reply)
 	}
 	if len(inner) > 0 {
-		a, err = read(inner)
+		if a, err = read(inner); err != nil {
+			return Answer{}, err
+		}
 	}
 	a.Server, a.Origin = server, origin
-	return a, err
+	return a, nil
 }
 
 // emptyAOF is more than the size of an append-only file without any key, in bytes.

@@ -17,6 +17,7 @@ import (
 func Run(t *testing.T, p pool.Pool) {
 	c := conformance{p}
 	t.Run("acquire", c.acquire)
+	t.Run("look", c.look)
 	t.Run("extend", c.extend)
 	t.Run("lengthen", c.lengthen)
 	t.Run("release", c.release)

@@ -1,0 +1,107 @@
+package node_test
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A gate stands before a node, and can fail the requests that look.
+type gate struct {
+	node    pool.Pool
+	refusal atomic.Pointer[error]
+	refused atomic.Int32
+}
+
+func (g *gate) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	if refusal := g.refusal.Load(); refusal != nil && req.Look != "" {
+		g.refused.Add(1)
+		return pool.Answer{}, *refusal
+	}
+	return g.node.Ask(ctx, req)
+}
+
+func runGated(t *testing.T, f func(w *locktest.World, g *gate)) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		g := &gate{node: w.Nodes[0]}
+		w.Locker = redlatch.New(g)
+		f(w, g)
+	})
+}
+
+func tryAndUnlock(w *locktest.World) error {
+	return w.Locker.Do(w.Context(), locktest.Name, func(context.Context) error { return nil }, redlatch.WithNoWait())
+}
+
+var (
+	errDenied   error = &pool.ServerError{Message: "NOPERM this user has no permissions to run the 'evalsha' command"}
+	errUpstream error = &pool.ServerError{Message: "ERR upstream failure"}
+	errOfMock         = errors.New("call to cmd 'evalsha' was not expected")
+)
+
+func TestServerThatRefusesTheLookStillGrantsLocks(t *testing.T) {
+	for refusal, most := range map[error]int32{errDenied: 1, errUpstream: 70, errOfMock: 70} {
+		runGated(t, func(w *locktest.World, g *gate) {
+			g.refusal.Store(&refusal)
+			for range 3600 {
+				w.Must(tryAndUnlock(w))
+				time.Sleep(time.Second)
+			}
+			if got := g.refused.Load(); got > most {
+				w.Errorf("%v: got %d refused requests in an hour, want at most %d", refusal, got, most)
+			}
+		})
+	}
+}
+
+func TestAccidentAtTheFirstLookLeavesTheProtection(t *testing.T) {
+	for _, refusal := range []error{errUpstream, errOfMock} {
+		runGated(t, func(w *locktest.World, g *gate) {
+			g.refusal.Store(&refusal)
+			for range 10 {
+				w.Must(tryAndUnlock(w))
+			}
+			g.refusal.Store(nil)
+			w.Must(tryAndUnlock(w))
+			w.LoseData(w.Nodes)
+			w.WantErr(tryAndUnlock(w), pool.ErrQuarantined)
+		})
+	}
+}
+
+func TestNoFallbackAfterASuccessfulLook(t *testing.T) {
+	for _, refusal := range []error{errDenied, errUpstream, errOfMock} {
+		runGated(t, func(w *locktest.World, g *gate) {
+			w.Must(tryAndUnlock(w))
+			g.refusal.Store(&refusal)
+			w.WantErr(tryAndUnlock(w), redlatch.ErrNoQuorum, refusal)
+		})
+	}
+}
+
+// The first attempt sets the key, and the server restarts with that key before it replies. The client's retry only looks.
+func TestAcquireFindsItsKeyAfterARestartWithData(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		server, restarts := "old", false
+		w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			req.Look = ""
+			a, err := w.Nodes[0].Ask(ctx, req)
+			if restarts {
+				server, restarts = "new", false
+				a = pool.Answer{Resent: true}
+			}
+			a.Server, a.Origin = server, &pool.Origin{Run: server, Loaded: true}
+			return a, err
+		}))
+		w.Must(tryAndUnlock(w))
+		restarts = true
+		w.Must(tryAndUnlock(w))
+		w.WantNoKeys()
+	})
+}

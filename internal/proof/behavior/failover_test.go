@@ -1,0 +1,154 @@
+package behavior_test
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/memory"
+)
+
+const failoverPause = locktest.Expiry + time.Second
+
+// A replicated node is a master with a replica that has all of its keys. Only the identity changes in a failover.
+type replicated struct {
+	*memory.Node
+	promoted atomic.Bool
+	only     string // the name whose shard fails over, or "" for all names
+}
+
+func (n *replicated) Ask(ctx context.Context, req pool.Request) (a pool.Answer, err error) {
+	if req.Look == "" {
+		return n.Node.Ask(ctx, req)
+	}
+	server, origin := "master", pool.Origin{Run: "master", Age: time.Hour, Cluster: n.only != ""}
+	switch {
+	case n.only != "" && req.Name != n.only:
+		server, origin.Run = "shard", "shard"
+	case n.promoted.Load():
+		server, origin.Run, origin.Predecessor = "replica", "replica", "master"
+	}
+	if req.Lists(server) || req.Look == pool.AnyServer {
+		req.Look = ""
+		a, err = n.Node.Ask(ctx, req)
+	}
+	a.Server, a.Origin = server, &origin
+	return a, err
+}
+
+// runReplicated calls f with a Locker that has just used the master of its only node.
+func runReplicated(t *testing.T, only string, f func(w *locktest.World, failOver func())) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		n := &replicated{Node: w.Nodes[0], only: only}
+		w.Locker = redlatch.New(n)
+		time.Sleep(200 * time.Millisecond) // outside the gaps of the drop-in
+		w.Must(w.Lock().Unlock(w.Context()))
+		f(w, func() { n.promoted.Store(true) })
+		w.Must(w.Locker.Close(w.Context()))
+	})
+}
+
+func TestWhoOutwaitsAFailover(t *testing.T) {
+	for kind, options := range lockKinds {
+		for limit, want := range map[time.Duration]time.Duration{0: 0, 2*failoverPause - time.Millisecond: 0, 2 * failoverPause: failoverPause} {
+			t.Run(kind+"/"+limit.String(), func(t *testing.T) {
+				runReplicated(t, "", func(w *locktest.World, failOver func()) {
+					failOver()
+					w.WantDuration(want, func() {
+						w.Must(locktest.Do(w.Context(), w.Locker.With(options...), locktest.Name, noWork, redlatch.WithMaxWait(limit)))
+					})
+				})
+				if limit == 0 {
+					return
+				}
+				runReplicated(t, "", func(w *locktest.World, failOver func()) {
+					ctx, cancel := context.WithTimeout(w.Context(), limit)
+					defer cancel()
+					failOver()
+					w.WantDuration(want, func() { w.Must(locktest.Do(ctx, w.Locker, locktest.Name, noWork, options...)) })
+				})
+			})
+		}
+	}
+}
+
+func TestImpatientCallsPassThePausedOnes(t *testing.T) {
+	for kind, options := range lockKinds {
+		t.Run(kind, func(t *testing.T) {
+			runReplicated(t, "", func(w *locktest.World, failOver func()) {
+				locker := w.Locker.With(options...)
+				holder := w.Lock()
+				if kind == "permit" || kind == "two tries" { // these calls would not keep waiting for the holder
+					failOver()
+				}
+				var patient sync.WaitGroup
+				for range 5 {
+					patient.Go(func() { w.Must(locktest.Do(w.Context(), locker, locktest.Name, noWork, locktest.LongExpiry...)) })
+				}
+				time.Sleep(10 * time.Millisecond)
+				failOver()
+				w.Must(holder.Unlock(w.Context()))
+
+				if kind == "polling" || kind == "two tries" { // their delays would decide the result
+					locker = w.Locker
+				}
+				var impatient sync.WaitGroup
+				for i := range 40 {
+					for range 2 {
+						impatient.Go(func() {
+							ctx, cancel := context.WithTimeout(w.Context(), 600*time.Millisecond)
+							defer cancel()
+							err := locktest.Do(ctx, locker, locktest.Name, func(context.Context) error {
+								time.Sleep(20 * time.Millisecond)
+								return nil
+							})
+							if err != nil {
+								w.Errorf("in round %d: %v", i, err)
+							}
+						})
+					}
+					time.Sleep(170 * time.Millisecond)
+				}
+				impatient.Wait()
+				patient.Wait()
+			})
+		})
+	}
+}
+
+func TestEachNameOfDoAllOutwaitsAFailover(t *testing.T) {
+	runReplicated(t, locktest.Name, func(w *locktest.World, failOver func()) {
+		failOver()
+		names := []string{"a lock", locktest.Name}
+		w.WantDuration(0, func() { w.Must(w.Locker.DoAll(w.Context(), names, noWork, redlatch.WithNoWait())) })
+		w.WantDuration(failoverPause, func() { w.Must(w.Locker.DoAll(w.Context(), names, noWork)) })
+	})
+}
+
+func TestFailoverIsReportedOnce(t *testing.T) {
+	runReplicated(t, "", func(w *locktest.World, failOver func()) {
+		var recorder locktest.Recorder
+		locker := w.Locker.With(redlatch.WithHooks(recorder.Hook))
+		failOver()
+		g := w.StartLock(locker.NewMutex(locktest.Name))
+		for !g.Returned() {
+			w.Must(locker.Do(w.Context(), "another lock", noWork, redlatch.WithNoWait()))
+			time.Sleep(100 * time.Millisecond)
+		}
+		var failures []string
+		for _, e := range recorder.Take() {
+			if e.Kind == redlatch.NodeFailed {
+				failures = append(failures, e.Err.Error())
+			}
+		}
+		if len(failures) != 1 || !strings.Contains(failures[0], "replaced another master") || !strings.HasSuffix(failures[0], "9s") {
+			w.Errorf("got the failures %q, want one that names the failover and its pause", failures)
+		}
+	})
+}

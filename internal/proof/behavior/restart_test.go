@@ -1,0 +1,286 @@
+package behavior_test
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// lockKinds contains the options of each kind of lock.
+var lockKinds = map[string][]redlatch.Option{
+	"plain":           nil,
+	"fenced":          {redlatch.WithFence()},
+	"reader":          {redlatch.WithShared()},
+	"permit":          {redlatch.WithPermits(3)},
+	"polling":         {redlatch.WithPolling(time.Minute)},
+	"drop-in":         {locktest.DropIn},
+	"two tries":       {locktest.WithTries(2), locktest.WithRetryDelay(time.Millisecond)},
+	"generated value": {locktest.WithOneValue()},
+}
+
+// useAndRestart lets the Locker see its nodes, and then restarts all of them.
+func useAndRestart(w *locktest.World, options ...redlatch.Option) {
+	w.Must(w.Locker.Do(w.Context(), "another lock", noWork, options...))
+	time.Sleep(time.Minute + time.Second) // outside the gaps of the drop-in
+	w.LoseData(w.Nodes)
+}
+
+func TestCallThatCanWaitOutwaitsARestart(t *testing.T) {
+	for kind, options := range lockKinds {
+		t.Run(kind, func(t *testing.T) {
+			locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+				useAndRestart(w)
+				time.Sleep(time.Second)
+				w.WantDuration(locktest.Expiry-time.Second, func() {
+					w.Must(locktest.Do(w.Context(), w.Locker, locktest.Name, noWork, options...))
+				})
+			})
+		})
+	}
+}
+
+func TestSingleTryFailsAfterARestart(t *testing.T) {
+	for kind, options := range lockKinds {
+		t.Run(kind, func(t *testing.T) {
+			locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+				useAndRestart(w)
+				time.Sleep(3 * time.Second)
+				locker := w.Locker.With(options...).With(redlatch.WithNoWait())
+				err := locktest.Do(w.Context(), locker, locktest.Name, noWork)
+				w.WantErr(err, redlatch.ErrNoQuorum, pool.ErrQuarantined)
+				if err != nil && !strings.Contains(err.Error(), "has restarted and may have lost locks, so new locks pause for another 5s") {
+					w.Errorf("got %q, want the restart and the rest of the pause", err)
+				}
+				time.Sleep(5 * time.Second)
+				w.Must(locktest.Do(w.Context(), locker, locktest.Name, noWork))
+			})
+		})
+	}
+}
+
+func TestLengthOfThePause(t *testing.T) {
+	for _, test := range []struct {
+		option redlatch.Option
+		want   time.Duration
+	}{
+		{redlatch.WithExpiry(time.Second), time.Second},
+		{redlatch.WithExpiry(time.Hour), 30 * time.Second},
+		{redlatch.WithRestartGuard(0), 0},
+		{redlatch.WithRestartGuard(time.Minute), time.Minute},
+		{redlatch.WithStartDelay(10 * time.Second), 10 * time.Second},
+	} {
+		locktest.Run(t, 1, func(w *locktest.World) {
+			useAndRestart(w)
+			start := time.Now()
+			w.Must(w.Locker.Do(w.Context(), locktest.Name, noWork, test.option))
+			if took := time.Since(start); took < test.want || took > test.want+test.want/100 {
+				w.Errorf("Do took %v, want %v", took, test.want)
+			}
+		})
+	}
+}
+
+func TestDropInKeepsItsTriesForAfterThePause(t *testing.T) {
+	for _, dead := range []bool{false, true} {
+		locktest.Run(t, 3, func(w *locktest.World) {
+			useAndRestart(w)
+			if dead {
+				w.Faulty[2].Refuse(locktest.ErrDown)
+				defer w.Faulty[2].Refuse(nil)
+			}
+			w.Take(w.All()...)
+			var delays atomic.Int32
+			delay := locktest.WithRetryDelayFunc(func(int) time.Duration {
+				delays.Add(1)
+				return time.Second
+			})
+			for _, g := range w.QueueGoroutines(w.Locker, 3, locktest.WithTries(5), delay) {
+				<-g.Done
+				w.WantErr(g.Err, redlatch.ErrTaken)
+				if want := locktest.Expiry + 4*time.Second; g.Took < want || g.Took > want+time.Second {
+					w.Errorf("Lock has given up after %v, want %v", g.Took, want)
+				}
+			}
+			if got := delays.Load(); got != 3*4 {
+				w.Errorf("got %d delays, want %d", got, 3*4)
+			}
+		})
+	}
+}
+
+func TestPausedGoroutinesShareTheirRequests(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		useAndRestart(w)
+		all := w.QueueGoroutines(w.Locker, 100)
+		w.TakeSent(0)
+		time.Sleep(locktest.Expiry - time.Millisecond)
+		if sent := len(w.TakeSent(0)); sent > 100 {
+			w.Errorf("got %d requests during the pause, want at most 100", sent)
+		}
+		time.Sleep(time.Millisecond)
+		for i := range all {
+			w.WantHolder(all[i:], 0)
+			w.Must(all[i].Unlock(w.Context()))
+		}
+	})
+}
+
+func TestHeldLockOutlastsRestartsOfOneNodeAfterTheOther(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		held, err := w.Locker.Hold(w.Context(), locktest.Name)
+		w.Must(err)
+		for i := range w.Nodes {
+			w.LoseData(w.Nodes[i : i+1])
+			w.Locker.Do(w.Context(), "another lock", noWork, redlatch.WithNoWait()) // so that the client sees the restart
+			time.Sleep(4 * time.Second)
+		}
+		w.WantHeld(held.Context())
+		w.Must(held.Release())
+	})
+}
+
+// The first requests of a client let any server grant the lock, so the client must judge their answers.
+func TestGrantOfARestartedNodeDoesNotCount(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		w.Faulty[0].Delay(200*time.Millisecond, 0)
+		slow := w.StartLock(w.NewMutex(redlatch.WithNoWait()))
+		w.Faulty[0].Delay(0, 0)
+		w.Must(w.Locker.Do(w.Context(), "another lock", noWork))
+		time.Sleep(100 * time.Millisecond)
+		w.LoseData(w.Nodes)
+		<-slow.Done
+		w.WantErr(slow.Err, pool.ErrQuarantined)
+		w.WantNoKeys()
+	})
+}
+
+func TestPauseIsLoggedAfterTheOutage(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		var lines bytes.Buffer
+		var recorder locktest.Recorder
+		logger := slog.New(slog.NewTextHandler(&lines, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		w.Locker = w.Locker.With(redlatch.WithHooks(redlatch.LogTo(logger), recorder.Hook))
+		w.Must(w.Lock().Unlock(w.Context()))
+		w.Faulty[0].Refuse(locktest.ErrDown)
+		recorder.Take()
+		g := w.StartLock(w.NewMutex())
+		time.Sleep(time.Second)
+		w.LoseData(w.Nodes)
+		w.Faulty[0].Refuse(nil)
+		<-g.Done
+		w.Must(w.Locker.Close(w.Context()))
+
+		if got := strings.Count(lines.String(), "has restarted"); got != 1 {
+			w.Errorf("got %d lines about the restart, want 1:\n%s", got, &lines)
+		}
+		var changes []string
+		for _, kind := range recorder.TakeKinds() {
+			if kind == redlatch.NodeFailed || kind == redlatch.NodeRecovered {
+				changes = append(changes, kind.String())
+			}
+		}
+		if got, want := strings.Join(changes, ", "), "node failed, node recovered, node failed, node recovered"; got != want {
+			w.Errorf("got the events %q, want %q", got, want)
+		}
+	})
+}
+
+func TestHolderSeesTheEndOfAPause(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		var recorder locktest.Recorder
+		w.Must(w.Lock().Unlock(w.Context()))
+		w.LoseData(w.Nodes[:1])
+		held, err := w.Locker.Hold(w.Context(), locktest.Name, redlatch.WithHooks(recorder.Hook))
+		w.Must(err)
+		time.Sleep(2 * locktest.Expiry)
+		recorder.Take()
+		time.Sleep(locktest.Expiry)
+		for _, kind := range recorder.TakeKinds() {
+			if kind != redlatch.Extended {
+				w.Errorf("got the event %v long after the pause", kind)
+			}
+		}
+		w.Must(held.Release())
+	})
+}
+
+func TestNewLeaderBeginsAfterTheOldOneHasStopped(t *testing.T) {
+	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+		var leading atomic.Bool
+		ctx, stop := context.WithCancel(w.Context())
+		defer stop()
+		go w.Locker.Lead(ctx, locktest.Name, func(ctx context.Context) error {
+			leading.Store(true)
+			<-ctx.Done()
+			time.Sleep(700 * time.Millisecond)
+			leading.Store(false)
+			return nil
+		})
+		time.Sleep(time.Minute + time.Millisecond)
+		w.LoseData(w.Nodes)
+		w.WantDuration(time.Second, func() {
+			w.Must(w.NewProcess().Lead(ctx, locktest.Name, func(context.Context) error {
+				if leading.Load() {
+					w.Error("two processes lead")
+				}
+				return nil
+			}))
+		})
+		w.WantDuration(0, func() { w.Must(w.NewProcess().Lead(ctx, locktest.Name, noWork)) })
+	})
+}
+
+func TestOnlyALeaderWaitsOnAYoungNode(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		w.WantDuration(0, func() {
+			w.Must(w.Locker.Lead(w.Context(), locktest.Name, noWork)) // a new memory.Node cannot have lost locks
+			w.LoseData(w.Nodes)
+			w.Must(w.NewProcess().Do(w.Context(), locktest.Name, noWork))
+			w.Must(w.NewProcess().Lead(w.Context(), locktest.Name, noWork, locktest.NoPause))
+		})
+	})
+}
+
+func TestHowOftenALeaderRenews(t *testing.T) {
+	for _, test := range []struct {
+		name   string
+		option redlatch.Option
+		tells  bool
+		want   int
+	}{
+		{"by default", redlatch.WithPrefix(""), true, 32},
+		{"with polling", redlatch.WithPolling(time.Second), true, 3},
+		{"without protection", locktest.NoPause, true, 3},
+		{"on a server that tells nothing", redlatch.WithPrefix(""), false, 3},
+	} {
+		locktest.Run(t, 1, func(w *locktest.World) {
+			var renewals atomic.Int32
+			locker := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+				if req.Op == pool.Extend {
+					renewals.Add(1)
+				}
+				if !test.tells {
+					req.Look = ""
+				}
+				return w.Nodes[0].Ask(ctx, req)
+			}))
+			w.Must(locker.Lead(w.Context(), locktest.Name, func(context.Context) error {
+				time.Sleep(locktest.Expiry + time.Millisecond)
+				return nil
+			}, test.option))
+			synctest.Wait()
+			if got := int(renewals.Load()); got != test.want {
+				w.Errorf("%s: got %d renewals in one expiry, want %d", test.name, got, test.want)
+			}
+		})
+	}
+}
