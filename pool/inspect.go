@@ -118,7 +118,7 @@ var inspectLockText string
 var deniedText string
 
 var (
-	inspectScript     = script(role.Repeatable, "ad9fa54fd69b4e8a8172164af9275ebfe11f4dc7", infoFieldText+guardText+deniedText+inspectText)
+	inspectScript     = script(role.Repeatable, "10ebcf185a06249e2ebf1423c1d0791ccd461c69", infoFieldText+guardText+deniedText+inspectText)
 	inspectLockScript = script(role.Repeatable, "4a68ce0cfbb6a67cd865b580b6995d25f9ea04f5", deniedText+inspectLockText)
 )
 

@@ -33,16 +33,16 @@ var lookText string
 //go:embed scripts/set.lua
 var setText string
 
-// withLook wraps an acquire in look.lua.
-func withLook(text string) string { return around(text, "", lookText) }
+// withLook wraps an acquire in look.lua. The acquire can use the functions of info.lua.
+func withLook(text string) string { return around(text, infoFieldText, lookText) }
 
 // The scripts of a plain lock have variants with look.lua, so that they still work behind a proxy that rejects that file. All
 // other acquires contain INFO anyway, and always run inside look.lua.
 var (
-	lookSetScript     = script(role.Acquires, "e75a5da45c841c5af8f0c104025a8163520457ba", withLook(replicaText+setText))
-	lookAcquireScript = script(role.Acquires, "e7afbf822d009cd2a550f870ac80befb9faa67d1", withLook(acquireScript.Text))
-	lookWaitScript    = script(role.Acquires, "34e12541080e770bfff7ed9b043fda1e055224ac", withLook(waitScript.Text))
-	lookClaimScript   = script(role.Acquires, "0974a0b50ef3f0c7287967458d5846103b2de33b", withLook(claimScript.Text))
+	lookSetScript     = script(role.Acquires, "dfccd03e8fed29aae6c795bef0bd0850815a14c6", withLook(replicaText+setText))
+	lookAcquireScript = script(role.Acquires, "826617ae2589b7a15a34aed0b7330720eb7388a1", withLook(acquireScript.Text))
+	lookWaitScript    = script(role.Acquires, "84f5cee2bb620dc05a2d42a2e4567fff61b40356", withLook(waitScript.Text))
+	lookClaimScript   = script(role.Acquires, "275f4cbea6242554b9356162d518c34884a901a3", withLook(claimScript.Text))
 
 	lookVariants = map[*Script]*Script{&acquireScript: &lookAcquireScript, &waitScript: &lookWaitScript, &claimScript: &lookClaimScript}
 )

@@ -1,7 +1,16 @@
--- Functions that read the command INFO, for fence.lua and guard.lua.
+-- Functions that read the command INFO, for look.lua, fence.lua and guard.lua.
 
 -- replicationText is the reply to INFO replication, once the script has asked for it.
 local replicationText
+
+-- info returns a section of INFO, or ''. A denied command would be logged, and can raise an alarm.
+local function info(section)
+	if redis.acl_check_cmd and select(2, pcall(redis.acl_check_cmd, 'INFO', section)) ~= true then
+		return ''
+	end
+	local ok, text = pcall(redis.pcall, 'INFO', section) -- old miniredis raises an error
+	return ok and type(text) == 'string' and text or ''
+end
 
 -- field returns the part of a field's value that matches an anchored pattern, or nil. A plain search for the name is
 -- several times as fast as a pattern.

@@ -1,5 +1,5 @@
 -- Reads who the server is, and runs an acquire unless the client has not cleared that server. The acquire is the function
--- ask here.
+-- ask here, and info.lua comes before it.
 --
 -- KEYS     those of ask
 -- ARGV     those of ask; then the ids that the client has cleared, or '*' for any server, or '' to run only ask
@@ -16,16 +16,8 @@ if cleared == '' then
 	return ask()
 end
 
--- info returns a section of INFO, or ''. A denied command would be logged, and can raise an alarm.
-local function info(section)
-	if redis.acl_check_cmd and select(2, pcall(redis.acl_check_cmd, 'INFO', section)) ~= true then
-		return ''
-	end
-	local ok, text = pcall(redis.pcall, 'INFO', section) -- old miniredis raises an error
-	return ok and type(text) == 'string' and text or ''
-end
-
 local replication = info('replication')
+replicationText = replication
 local _, last = string.find(replication, 'master_replid:', 1, true)
 local seen = last and string.sub(replication, last + 1, last + 10) or ''
 
