@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"slices"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/restart"
@@ -52,22 +53,25 @@ func (l *Lease) Vigilant() bool {
 	return false
 }
 
-// PauseLeft returns how long the try o would have to wait for the servers that pause. It returns 0 unless the quorum needs
-// one of them, and they can complete a quorum.
-func (k *Lock) PauseLeft(o *Outcome) (left time.Duration) {
+// PauseLeft returns how long the try o would have to wait for the first of the servers that pause. It returns 0 unless the
+// quorum needs one of them, and they can complete a quorum. If certain is false, a server that fails could complete it earlier.
+func (k *Lock) PauseLeft(o *Outcome) (left time.Duration, certain bool) {
 	if o.Errs == nil || !o.Unreachable() {
-		return 0
+		return 0, false
 	}
-	var failed quorum.Set
+	var paused, failed quorum.Set
+	var ends []time.Duration
 	for i, err := range o.Errs {
 		if pause := restart.PauseOf(err); pause != nil {
-			left = max(left, pause.Left)
+			paused = paused.With(i)
+			ends = append(ends, pause.Left)
 		} else if err != nil {
 			failed = failed.With(i)
 		}
 	}
-	if k.Nodes.Rule.Judge(quorum.Votes{No: failed}) == quorum.Lost {
-		return 0
+	blocks := func(nodes quorum.Set) bool { return k.Nodes.Rule.Judge(quorum.Votes{No: nodes}) == quorum.Lost }
+	if blocks(failed) {
+		return 0, false
 	}
-	return left
+	return slices.Min(ends), blocks(paused)
 }

@@ -13,15 +13,15 @@ type tries struct {
 	lock    *lease.Lock
 	rules   *waitRules
 	redsync compat
-	until   time.Time // when the last try is due, because of MaxWait
-	pause   *period   // see call.pause
+	until   time.Time    // when the last try is due, because of MaxWait
+	pause   *serverPause // see call.pause
 
 	current int
 	due     time.Time     // when the next try is due; zero if its delay has not begun
 	padding time.Duration // how much longer than its retry delay the latest request was put off: see [compat.padding]
 }
 
-func newTries(lock *lease.Lock, rules *waitRules, redsync compat, pause *period) tries {
+func newTries(lock *lease.Lock, rules *waitRules, redsync compat, pause *serverPause) tries {
 	t := tries{lock: lock, rules: rules, redsync: redsync, until: rules.Span.since.Add(rules.MaxWait), pause: pause, current: 1}
 	t.count(time.Now(), true)
 	return t
@@ -53,7 +53,7 @@ func (t *tries) schedule(sends bool) time.Time {
 		t.due = time.Time{}
 	case !t.due.IsZero():
 	case t.pause.lasts(): // the user's delays are for the tries that count
-		t.due = earliest(t.pause.end, time.Now().Add(tryEvery))
+		t.due = t.pause.nextTry()
 	case sends:
 		t.padding = t.redsync.padding(t.padding)
 		t.due = time.Now().Add(t.lock.WaitingDelay(t.current)).Add(t.padding)

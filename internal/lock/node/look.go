@@ -45,9 +45,11 @@ func (n *Node) judge(q *request.Spec, start time.Time, a *pool.Answer, err error
 	}
 	seen := restart.Sighting{Server: a.Server, Origin: a.Origin, Name: q.Name, Sent: start, At: time.Now(), Rehashes: n.Rehashes}
 	pause := n.Restarts.Judge(seen, q.Call)
-	if pause != nil {
-		*a = pool.Answer{Resent: a.Resent}
+	if pause == nil {
+		return nil
 	}
+	pause.NoEffect = onlyLooked(a) && !a.Resent
+	*a = pool.Answer{Resent: a.Resent}
 	return pause
 }
 

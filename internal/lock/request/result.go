@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 
+	"github.com/redlatch/redlatch/internal/lock/restart"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -30,9 +31,12 @@ func Refused(err error) bool {
 }
 
 // NoEffect reports whether a request that has failed with err certainly had no effect. This is the case if the request
-// was not sent, or if the server refuses all such requests. Other error replies prove nothing, because a proxy can
-// return an error after the server behind it ran the command.
+// was not sent, if it has only looked at the server, or if the server refuses all such requests. Other error replies prove
+// nothing, because a proxy can return an error after the server behind it ran the command.
 func NoEffect(err error) bool {
+	if pause := restart.PauseOf(err); pause != nil {
+		return pause.NoEffect
+	}
 	_, permanent := pool.Remedy(err)
 	return permanent || errors.Is(err, pool.ErrNotSent)
 }

@@ -13,6 +13,7 @@ import (
 type Pause struct {
 	Left     time.Duration // as of the server's answer
 	Failover bool          // only the calls that can outwait the pause have this error
+	NoEffect bool          // the server has only told who it is
 
 	ends time.Time
 }

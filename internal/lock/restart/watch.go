@@ -95,7 +95,7 @@ type Sighting struct {
 }
 
 // Judge records s. It returns a [*Pause] if the server has no vote for the call c, and otherwise nil.
-func (w *Watch) Judge(s Sighting, c Call) error {
+func (w *Watch) Judge(s Sighting, c Call) *Pause {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if s.Server == "" {

@@ -30,8 +30,8 @@ func (l look) sighting() Sighting {
 	return Sighting{Server: l.server, Origin: &l.origin, Name: l.name, Sent: at.Add(-l.took), At: at}
 }
 
-func pauseLeft(err error) time.Duration {
-	if p := PauseOf(err); p != nil {
+func pauseLeft(p *Pause) time.Duration {
+	if p != nil {
 		return p.Left
 	}
 	return 0
@@ -105,14 +105,14 @@ func TestWhoPausesForHowLong(t *testing.T) {
 			var w Watch
 			var seen Sighting
 			var call Call
-			var err error
+			var pause *Pause
 			for _, l := range test.looks {
 				seen = l.sighting()
 				seen.Rehashes = test.rehashes
 				call = Call{Pause: expiry, PatientUntil: seen.At.Add(patience)}
-				err = w.Judge(seen, call)
+				pause = w.Judge(seen, call)
 			}
-			if got := pauseLeft(err); got != want {
+			if got := pauseLeft(pause); got != want {
 				t.Errorf("%s, with a patience of %v: got a pause of %v, want %v", test.name, patience, got, want)
 			}
 			next := pool.Request{Look: w.Look(call, seen.At)}

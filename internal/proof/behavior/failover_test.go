@@ -60,7 +60,7 @@ func TestWhoOutwaitsAFailover(t *testing.T) {
 			t.Run(kind+"/"+limit.String(), func(t *testing.T) {
 				runReplicated(t, "", func(w *locktest.World, failOver func()) {
 					failOver()
-					w.WantDuration(want, func() {
+					wantPause(w, want, func() {
 						w.Must(locktest.Do(w.Context(), w.Locker.With(options...), locktest.Name, noWork, redlatch.WithMaxWait(limit)))
 					})
 				})
@@ -71,7 +71,7 @@ func TestWhoOutwaitsAFailover(t *testing.T) {
 					ctx, cancel := context.WithTimeout(w.Context(), limit)
 					defer cancel()
 					failOver()
-					w.WantDuration(want, func() { w.Must(locktest.Do(ctx, w.Locker, locktest.Name, noWork, options...)) })
+					wantPause(w, want, func() { w.Must(locktest.Do(ctx, w.Locker, locktest.Name, noWork, options...)) })
 				})
 			})
 		}
@@ -127,7 +127,7 @@ func TestEachNameOfDoAllOutwaitsAFailover(t *testing.T) {
 		failOver()
 		names := []string{"a lock", locktest.Name}
 		w.WantDuration(0, func() { w.Must(w.Locker.DoAll(w.Context(), names, noWork, redlatch.WithNoWait())) })
-		w.WantDuration(failoverPause, func() { w.Must(w.Locker.DoAll(w.Context(), names, noWork)) })
+		wantPause(w, failoverPause, func() { w.Must(w.Locker.DoAll(w.Context(), names, noWork)) })
 	})
 }
 

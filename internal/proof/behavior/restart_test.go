@@ -27,6 +27,19 @@ var lockKinds = map[string][]redlatch.Option{
 	"generated value": {locktest.WithOneValue()},
 }
 
+// spread is how much later than the end of a pause a call may ask again.
+const spread = 250 * time.Millisecond
+
+// wantPause checks that f outwaits the given pause, or does not wait at all if that is 0.
+func wantPause(w *locktest.World, pause time.Duration, f func()) {
+	w.Helper()
+	start := time.Now()
+	f()
+	if took := time.Since(start); took < pause || took > pause+min(pause, spread) {
+		w.Errorf("the call took %v, want %v", took, pause)
+	}
+}
+
 // useAndRestart lets the Locker see its nodes, and then restarts all of them.
 func useAndRestart(w *locktest.World, options ...redlatch.Option) {
 	w.Must(w.Locker.Do(w.Context(), "another lock", noWork, options...))
@@ -40,7 +53,7 @@ func TestCallThatCanWaitOutwaitsARestart(t *testing.T) {
 			locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 				useAndRestart(w)
 				time.Sleep(time.Second)
-				w.WantDuration(locktest.Expiry-time.Second, func() {
+				wantPause(w, locktest.Expiry-time.Second, func() {
 					w.Must(locktest.Do(w.Context(), w.Locker, locktest.Name, noWork, options...))
 				})
 			})
@@ -80,11 +93,7 @@ func TestLengthOfThePause(t *testing.T) {
 	} {
 		locktest.Run(t, 1, func(w *locktest.World) {
 			useAndRestart(w)
-			start := time.Now()
-			w.Must(w.Locker.Do(w.Context(), locktest.Name, noWork, test.option))
-			if took := time.Since(start); took < test.want || took > test.want+test.want/100 {
-				w.Errorf("Do took %v, want %v", took, test.want)
-			}
+			wantPause(w, test.want, func() { w.Must(w.Locker.Do(w.Context(), locktest.Name, noWork, test.option)) })
 		})
 	}
 }
@@ -117,20 +126,30 @@ func TestDropInKeepsItsTriesForAfterThePause(t *testing.T) {
 	}
 }
 
-func TestPausedGoroutinesShareTheirRequests(t *testing.T) {
+func TestPausedGoroutinesAskOnceAndKeepTheirOrder(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		useAndRestart(w)
-		all := w.QueueGoroutines(w.Locker, 100)
 		w.TakeSent(0)
+		all := w.QueueGoroutines(w.Locker, 100)
 		time.Sleep(locktest.Expiry - time.Millisecond)
-		if sent := len(w.TakeSent(0)); sent > 100 {
-			w.Errorf("got %d requests during the pause, want at most 100", sent)
+		if sent := len(w.TakeSent(0)); sent > len(all) {
+			w.Errorf("got %d requests during the pause, want at most %d", sent, len(all))
 		}
-		time.Sleep(time.Millisecond)
+		time.Sleep(2 * spread)
 		for i := range all {
 			w.WantHolder(all[i:], 0)
 			w.Must(all[i].Unlock(w.Context()))
 		}
+	})
+}
+
+func TestRecoveredNodeEndsTheWaitForAPause(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		w.Must(w.Lock().Unlock(w.Context()))
+		w.LoseData(w.Nodes[:1])
+		w.Faulty[1].Refuse(locktest.ErrDown)
+		time.AfterFunc(time.Second, func() { w.Faulty[1].Refuse(nil) })
+		wantPause(w, time.Second, func() { w.Lock() })
 	})
 }
 
