@@ -44,10 +44,12 @@ func (c *conversation) buildScript(k *lockKeys) prepared {
 // with the whole script until one of them has a reply.
 //
 // An overdue renewal always sends the whole script. Hundreds of them can wait in the client's queue
-// during a restart, and each NOSCRIPT would send one to the end of that queue.
+// during a restart, and each NOSCRIPT would send one to the end of that queue. The same applies to a burst of
+// tries by a client that has not met the server yet.
 func (c *conversation) prepare(s *Script, args []any) prepared {
 	overdue := c.Op == Extend && scope.IsOverdueRenewal(c.ctx)
-	if overdue || slices.Contains(c.redis.refusals.missing.all(), s) {
+	first := s == &lookSetScript && c.Look == AnyServer
+	if overdue || first || slices.Contains(c.redis.refusals.missing.all(), s) {
 		return prepared{script: s, args: s.insteadOfHash(args), whole: true}
 	}
 	return prepared{script: s, args: args}
