@@ -48,11 +48,11 @@ func TestCheckInStyle(t *testing.T) {
 	volatile, full := goodServer("b"), goodServer("c")
 	volatile.facts.Persistence = pool.Persistence{Log: "no", Snapshots: "no"}
 	full.refuse = refuses(refusal("OOM no"), acquires(""))
-	got := findings(redlatch.New(refusing(down), volatile, full).Check(ctx, "WithRestartGuard"))
+	got := findings(redlatch.New(refusing(down), volatile, full).With(redlatch.WithExpiry(time.Minute)).Check(ctx, "WithRestartGuard"))
 	want := []string{
 		`error #2: clients cannot use the lock "WithRestartGuard": OOM no; is down: false`,
 		"error #0: the server does not answer: WithRestartGuard is down for 90s; is down: true",
-		"warning #1: the server stores nothing on disk: a restart loses every lock; use GUARD(8 seconds) or longer",
+		"warning #1: the server stores nothing on disk: a restart loses every lock; the default pause of 30 seconds ends before such a lock does: use GUARD(60 seconds) or longer",
 		"warning #0: the check cannot see clients",
 		"note if a rare second holder",
 	}

@@ -79,10 +79,10 @@ func TestFindings(t *testing.T) {
 		{"evicts keys that expire", func(s []*server) { s[0].facts.Memory.Max, s[0].facts.Memory.Policy = 1e9, "volatile-ttl" }, nil, "warning maxmemory-policy volatile-ttl, the server may evict locks"},
 		{"would evict", func(s []*server) { s[0].facts.Memory.Policy = "allkeys-lru" }, nil, "note would evict locks (maxmemory-policy allkeys-lru) if it had a maxmemory"},
 		{"almost full", func(s []*server) { s[0].facts.Memory.Used, s[0].facts.Memory.Max = 95, 100 }, nil, "warning almost full"},
-		{"no persistence", func(s []*server) { s[0].facts.Persistence = pool.Persistence{Log: "no", Snapshots: "no"} }, nil, "warning stores nothing on disk"},
+		{"no persistence", func(s []*server) { s[0].facts.Persistence = pool.Persistence{Log: "no", Snapshots: "no"} }, nil, "note stores nothing on disk"},
 		{"no persistence, guarded", func(s []*server) { s[0].facts.Persistence = pool.Persistence{Log: "no", Snapshots: "no"} }, []redlatch.Option{redlatch.WithRestartGuard(time.Minute)}, "note stores nothing on disk"},
-		{"snapshots", func(s []*server) { s[0].facts.Persistence = pool.Persistence{Log: "no", Snapshots: "60 1"} }, nil, "warning snapshots and no log"},
-		{"unknown snapshots", func(s []*server) { s[0].facts.Persistence = pool.Persistence{Log: "no"} }, nil, "warning cannot read whether it saves snapshots"},
+		{"snapshots", func(s []*server) { s[0].facts.Persistence = pool.Persistence{Log: "no", Snapshots: "60 1"} }, nil, "note snapshots and no log"},
+		{"unknown snapshots", func(s []*server) { s[0].facts.Persistence = pool.Persistence{Log: "no"} }, nil, "note cannot read whether it saves snapshots"},
 		{"unknown replicas", func(s []*server) { s[0].facts.Replicas = -1 }, nil, "note does not report its replicas"},
 		{"unknown policy", func(s []*server) { s[0].facts.Memory = pool.Memory{Used: 95, Max: 100} }, nil, "warning does not report maxmemory-policy"},
 		{"unknown limit", func(s []*server) { s[0].facts.Memory = pool.Memory{Max: -1, Policy: "volatile-lru"} }, nil, "warning may evict locks"},
@@ -400,6 +400,7 @@ wait queue      yes               yes
 notifications   yes               yes
 fencing tokens  yes               yes
 restart guard   yes               yes
+protection      default pause     default pause
 
 name: the random name by which clients with several servers identify a server; "none" until such a client uses it
 log:  whether the server writes each change to its append-only file (the settings appendonly and appendfsync)
@@ -410,15 +411,15 @@ majority(#0)                              conflicting  #0
 "what?"                                   unknown      #0
 
 error    clients use majority(#0), registered on #0, which conflicts with majority(#0,#1,#2): both can hold the same lock at the same time; other services in the same database count too, whatever their prefix; follow the steps in https://github.com/redlatch/redlatch/blob/main/docs/redlock.md
-warning  #0 #1: the server stores nothing on disk: a restart loses every lock; use WithRestartGuard(8s) or longer
 warning  #1: with maxmemory-policy allkeys-lru, the server may evict locks when its memory is full: set it to noeviction, and keep other data elsewhere; until then, use WithStartDelay(8s) or longer
 warning  #2: the server does not answer: connection refused
 warning  #2: the check cannot see clients that started while this server was down: verify which lists of servers are deployed
+note     #0 #1: the server stores nothing on disk: a restart loses every lock; the default pause prevents a second holder, except in a new process that is no leader or redlatch run: for such a process, use WithRestartGuard(8s) or longer
 note     #1: the server's clock is 3.2s behind the clock of this machine: that does not affect when locks expire
 note     #0: the server's clock is 3.2s ahead of that of #1: after a loss of data, fencing tokens may go backwards; synchronize the clocks
 note     clients use joint(majority(#0),majority(#0,#1,cccc)), registered on #0, which might conflict with majority(#0,#1,#2): the check cannot recognize a server in that list if the server is down, new or recently emptied; make sure that those clients use the same servers, or follow the steps in https://github.com/redlatch/redlatch/blob/main/docs/redlock.md
 note     this version cannot read the configuration "what?", registered on #0: check with the version that its clients use
-note     if a rare second holder does no harm, locks need no protection; the start delay suits leaders, cron jobs and migrations, and short locks can use the restart guard or fencing tokens: see https://github.com/redlatch/redlatch/blob/main/docs/operating.md#choosing-a-protection
+note     if a rare second holder does no harm, locks need no further protection; the start delay suits leaders, cron jobs and migrations, and short locks can use the restart guard or fencing tokens: see https://github.com/redlatch/redlatch/blob/main/docs/operating.md#choosing-a-protection
 
 Clients can acquire locks, but see the errors: 2 of 3 servers can vote; if one of them fails, clients cannot acquire locks.
 `

@@ -25,6 +25,7 @@ func findings(r *Report, s *Setup, targets []target, style message.Style) []Find
 		}
 		f.locks(n)
 		f.features(n)
+		f.pause(n)
 		f.version(n)
 		f.role(n)
 		f.memory(n)

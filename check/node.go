@@ -37,6 +37,7 @@ func (c *checker) run() {
 	r := &c.report
 	r.Uptime, r.Replicas, r.Memory.Used, r.Memory.Max = -1, -1, -1, -1
 	r.Registrations, r.Notifications, r.guard = unknown, unknown, unknown
+	r.Protection.Kind = ProtectionUnknown
 	r.targets = make([]targetReport, len(c.targets))
 	for i := range r.targets {
 		r.targets[i] = targetReport{lock: unknown, queue: unknown, fences: unknown}
@@ -68,6 +69,7 @@ func (c *checker) run() {
 	if _, ok := c.pool.(pool.Inspector); !ok {
 		c.tryWithoutInspector()
 	}
+	r.Protection = c.findProtection()
 	c.tryNotifications()
 }
 

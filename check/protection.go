@@ -19,6 +19,7 @@ type loss int
 const (
 	restart  loss = iota + 1
 	failover      // the old master can keep granting locks for a while
+	lostTail      // the server restarts from a log that lacks the latest writes, which the default pause does not notice
 	eviction      // the restart guard does not notice it
 )
 
@@ -46,8 +47,8 @@ func (s *Setup) delay() protection {
 // hasProtection reports whether the locks use the restart guard or the start delay.
 func (s *Setup) hasProtection() bool { return s.Guard > 0 || s.StartDelay > 0 }
 
-// risk adds a finding that n can lose locks. The finding is a note if the options prevent a second holder, and a
-// warning if the locks rely on a protection that does not. Without a protection, it has the given severity.
+// risk adds a finding that n can lose locks. The finding is a note if the protection of n prevents a second holder,
+// and a warning if the locks rely on an option that does not. Without such an option, it has the given severity.
 func (f *finder) risk(s Severity, n *NodeReport, l loss, format string, args ...any) {
 	advice, protected := f.protection(n, l)
 	switch {
@@ -65,6 +66,9 @@ func (f *finder) risk(s Severity, n *NodeReport, l loss, format string, args ...
 func (f *finder) protection(n *NodeReport, l loss) (text string, protected bool) {
 	if n.rehashes {
 		return "no option prevents a second holder with this client", false
+	}
+	if n.Protection.Kind == ProtectionPause {
+		return f.pauseCovers(n, l)
 	}
 	guard, delay := f.setup.guard(), f.setup.delay()
 	usable := []protection{delay}
@@ -132,6 +136,6 @@ func (p protection) enoughFor(n *NodeReport) message.Func {
 // guide is a step of the check that points to the table of protections if another step has found an unprotected risk.
 func (f *finder) guide() {
 	if f.unprotected {
-		f.add(SeverityNote, -1, "if a rare second holder does no harm, locks need no protection; the start delay suits leaders, cron jobs and migrations, and short locks can use the restart guard or fencing tokens: see %s", protectionGuide)
+		f.add(SeverityNote, -1, "if a rare second holder does no harm, locks need no further protection; the start delay suits leaders, cron jobs and migrations, and short locks can use the restart guard or fencing tokens: see %s", protectionGuide)
 	}
 }

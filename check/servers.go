@@ -32,13 +32,13 @@ func (f *finder) persistence(n *NodeReport) {
 	switch {
 	case p.Log == "yes" && p.Fsync == "always", n.Server == "memory":
 	case p.Log == "yes" && p.Fsync == "":
-		f.risk(SeverityNote, n, restart, "the server does not report appendfsync: unless that is always, a crash of the machine loses the latest locks;")
+		f.risk(SeverityNote, n, lostTail, "the server does not report appendfsync: unless that is always, a crash of the machine loses the latest locks;")
 	case p.Log == "yes":
-		f.risk(SeverityWarning, n, restart, "the server answers before its log is on disk (appendfsync %s): a crash of the machine loses the latest locks;", p.Fsync)
+		f.risk(SeverityWarning, n, lostTail, "the server answers before its log is on disk (appendfsync %s): a crash of the machine loses the latest locks;", p.Fsync)
 	case n.Server == "":
 		f.risk(SeverityNote, n, failover, "the check cannot read the server's INFO, so this report does not cover the version, replication, eviction and persistence: the user, the driver and any proxy must allow the command; if the server can lose locks,")
 	case p.Log == "":
-		f.risk(SeverityNote, n, restart, "the server does not report its persistence: a restart may lose locks;")
+		f.risk(SeverityNote, n, lostTail, "the server does not report its persistence: a restart may lose locks;")
 	case p.Snapshots == "no":
 		f.risk(SeverityWarning, n, restart, "the server stores nothing on disk: a restart loses every lock;")
 	case p.Snapshots == "":

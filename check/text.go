@@ -103,6 +103,7 @@ func nodeTable(nodes []NodeReport) [][]string {
 		{"notifications", func(n NodeReport) string { return string(n.Notifications.State) }},
 		{"fencing tokens", func(n NodeReport) string { return string(n.Fences.State) }},
 		{"restart guard", func(n NodeReport) string { return string(n.Guard.State) }},
+		{"protection", func(n NodeReport) string { return string(n.Protection.Kind) }},
 	}
 	var table [][]string
 	for _, row := range rows {

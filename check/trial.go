@@ -33,8 +33,7 @@ func (c *checker) tryWithoutInspector() {
 // trial acquires and releases a lock, and reports whether the node has provided the feature that req requires.
 func (c *checker) trial(req pool.Request) Ability {
 	a, err := inTime(c, 2, func(ctx context.Context) (pool.Answer, error) {
-		// The caller may have given up already; the key must still go.
-		defer c.pool.Ask(context.WithoutCancel(ctx), pool.Request{Op: pool.Release, Name: req.Name, Value: req.Value, Timeout: req.Timeout})
+		defer c.release(ctx, req)
 		return c.pool.Ask(ctx, req)
 	})
 	switch {
@@ -48,4 +47,10 @@ func (c *checker) trial(req pool.Request) Ability {
 		return Ability{AbilityNo, unsupported}
 	}
 	return Ability{State: AbilityYes}
+}
+
+// release deletes the key that the acquire req may have set.
+func (c *checker) release(ctx context.Context, req pool.Request) {
+	// The caller may have given up already; the key must still go.
+	c.pool.Ask(context.WithoutCancel(ctx), pool.Request{Op: pool.Release, Name: req.Name, Value: req.Value, Timeout: req.Timeout})
 }
