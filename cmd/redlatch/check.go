@@ -36,14 +36,18 @@ The report also lists clients with a conflicting configuration, for example with
 only some of your servers in --redis. Such a client could acquire a lock while
 your command holds it.
 
+The row "protection" tells what keeps a second holder out after a restart: the
+default pause, the restart guard, the start delay, or none. For none, a finding
+gives the reason.
+
 Before you add --restart-guard to your commands, run check with this flag, which
 starts the guard on the servers. For the given time, the servers then grant no
 locks to commands that use the guard. The report has an error during this time,
 and also if the guard cannot work. On a Redis Cluster, the guard needs names
 with the hash tag {redlatch}.
 
-Pass the same --expiry, --start-delay and --no-fence as to redlatch run, so that
-the report applies to your commands.
+Pass the same --expiry, --restart-guard, --start-delay and --no-fence as to
+redlatch run, so that the report applies to your commands.
 
 Check reads the settings with INFO and CONFIG GET. If a server denies these
 commands, the report says which risks it cannot rule out.
@@ -83,9 +87,10 @@ Otherwise it is 0, or 74 if the output could not be written.`,
 			if timeout := seconds(configuration.NodeTimeout()); timeout > expiry {
 				return usageErrorf("--node-timeout %v is longer than --expiry %v: use --node-timeout %v", &timeout, &expiry, &expiry)
 			}
-			locker := configuration.Locker().With(
-				redlatch.WithExpiry(time.Duration(expiry)), redlatch.WithRestartGuard(time.Duration(guard)), redlatch.WithStartDelay(time.Duration(delay)),
-			)
+			locker := configuration.Locker().With(redlatch.WithExpiry(time.Duration(expiry)), redlatch.WithStartDelay(time.Duration(delay)))
+			if cmd.Flags().Changed("restart-guard") { // an explicit 0 turns off the default pause
+				locker = locker.With(redlatch.WithRestartGuard(time.Duration(guard)))
+			}
 			if !noFence {
 				locker = locker.With(redlatch.WithFence())
 			}
@@ -122,7 +127,7 @@ Otherwise it is 0, or 74 if the output could not be written.`,
 	flags.SortFlags = false
 	flags.BoolVar(&strict, "strict", false, "also exit with status 1 if the report has a warning")
 	flags.Var(&expiry, "expiry", "check locks that expire after this many `seconds` unless they are renewed")
-	flags.Var(&guard, "restart-guard", "check locks that use a restart guard of this many `seconds` (default: no guard)")
+	flags.Var(&guard, "restart-guard", "check locks that use a restart guard of this many `seconds`, or no protection with 0 (default: a pause after a restart)")
 	flags.Var(&delay, "start-delay", "check locks that use a start delay of this many `seconds` (default: no delay)")
 	flags.BoolVar(&noFence, "no-fence", false, "check locks that use no fencing tokens")
 	flags.StringArrayVar(&c.previous, "previous", nil, "fail while a lock on these `servers`, which clients used before a move, would not exclude a client of --redis")

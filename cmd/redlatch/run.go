@@ -62,7 +62,7 @@ func newRun() *cobra.Command {
 	flags.Var(&f.expiry, "expiry", "unless it is renewed, the lock expires after this many `seconds`")
 	flags.Var(&f.minHold, "min-hold", "if the command succeeds, keep the lock for at least this many `seconds` (default 0)")
 	flags.Var(&f.maxHold, "max-hold", "end the command after this many `seconds` (default: no limit)")
-	flags.Var(&f.guard, "restart-guard", "after a restart or a failover, a server grants no locks for this many `seconds` (default: no guard)")
+	flags.Var(&f.guard, "restart-guard", "after a restart or a failover, a server grants no locks for this many `seconds`; 0: no protection (default: a pause after a restart)")
 	flags.Var(&f.delay, "start-delay", "hold the lock for this many `seconds` before the command starts (default: no delay)")
 	flags.BoolVar(&f.noFence, "no-fence", false, "do not set REDLATCH_FENCE, so that the servers need not allow TIME")
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "log the events of the lock to stderr")
@@ -107,7 +107,8 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 		f.warn(warning)
 	}
 	if f.verbose {
-		config.Options = append(config.Options, redlatch.WithHooks(redlatch.LogTo(newLogger(config.Err, config.Servers))))
+		log := redlatch.LogTo(newLogger(config.Err, config.Servers))
+		config.Options = append(config.Options, redlatch.WithHooks(withFewerRenewals(log, config.Expiry)))
 	} else {
 		config.Terminal = terminal.Of(config.Err)
 	}

@@ -79,11 +79,11 @@ process and releases the lock.
 
 Waiting:
 
-Redlatch waits for a holder silently, except on a terminal. It reports the
-restart guard and failing servers on stderr. Without --permits, it also reports
-a key that never expires, a long --min-hold, and a nested run. If -n or -w gives
-up on a lock that a failed server might have granted, redlatch names that
-server, even with -E 0.
+Redlatch waits for a holder silently, except on a terminal. It reports failing
+servers, the pause after a restart, and the restart guard on stderr. Without
+--permits, it also reports a key that never expires, a long --min-hold, and a
+nested run. If -n or -w gives up on a lock that a failed server might have
+granted, redlatch names that server, even with -E 0.
 
 Do not nest runs for one lock, because the inner run waits for the outer one.
 Even a reader inside a reader does so if a writer waits between them.
@@ -108,10 +108,27 @@ plain lock. If hosts use different numbers, the greatest one is the limit.
 
 Restarts and failovers:
 
-A server that has lost a key can grant the lock to a second holder. To prevent
-that, give all clients of the lock --start-delay or --restart-guard. The time
-must cover their longest --expiry, plus the time for which an old master keeps
-serving after a failover. To test a value, pass it to redlatch check.
+A server that has lost a key could grant the lock to a second holder. By
+default, redlatch guards against that if scripts may call INFO:
+
+  - If the server restarts without its append-only file while redlatch waits,
+    redlatch pauses for one --expiry from that start, at most 30 seconds. If -w
+    ends first, the status is 69.
+  - After a failover, a waiting redlatch pauses for a second longer, unless that
+    would take more than half of the rest of -w.
+  - A new redlatch cannot tell a restart from a first start. On a server that is
+    younger than about 2 seconds, it starts the command a second later. An
+    earlier holder renews its lock every 250 ms, so it has sent SIGTERM by then.
+    A command that needs longer to stop can overlap with the next one.
+
+--restart-guard 0 turns all of that off.
+
+The default does not cover a run that begins after a failover, a lock that
+--min-hold retains, or an append-only file that has lost writes. For those, give
+all clients of the lock --start-delay or --restart-guard, which replace the
+default. The time must cover their longest --expiry, plus the time for which an
+old master keeps serving after a failover. To test a value, pass it to redlatch
+check.
 
 With --start-delay, redlatch holds the lock for that time before it starts the
 command. -n, -w and --max-hold do not count the delay. --min-hold counts it, but

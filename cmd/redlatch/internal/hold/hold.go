@@ -65,7 +65,7 @@ var (
 	ErrNoQuorum = errors.New("too few servers can grant the lock")
 	// ErrNotRun means that the command cannot be run.
 	ErrNotRun = errors.New("the command cannot be run")
-	// ErrNotStarted means that the start delay was cut short, usually because the lock was lost.
+	// ErrNotStarted means that the delay before the command was cut short, usually because the lock was lost.
 	ErrNotStarted = errors.New("the command was not started")
 )
 

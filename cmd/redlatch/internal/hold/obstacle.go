@@ -6,12 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/status"
-	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -54,54 +51,7 @@ func (w *waiter) reportDoubtfulHolder(err error) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.failing()|w.guardedUntil(w.start) != 0 {
+	if w.failing()|w.pausedUntil(w.start) != 0 {
 		w.printf("%v", err)
 	}
-}
-
-// guardLeft returns how long the restart guard leaves too few servers to grant the lock. It returns 0 if the guard is
-// not the reason why too few servers are left. The caller holds mu.
-func (w *waiter) guardLeft() (left time.Duration) {
-	if w.noQuorum() {
-		return 0
-	}
-	for _, end := range w.guardEnds {
-		if until := time.Until(end); until > left && w.blocks(w.failing()|w.guardedUntil(end)) {
-			left = until
-		}
-	}
-	return left
-}
-
-// guardedUntil returns the servers whose restart guard lasts at least until the given time. The caller holds mu.
-func (w *waiter) guardedUntil(t time.Time) (servers quorum.Set) {
-	for i, end := range w.guardEnds {
-		if !end.Before(t) {
-			servers = servers.With(i)
-		}
-	}
-	return servers
-}
-
-// reportGuard prints that redlatch waits for the restart guard, but only once.
-func (w *waiter) reportGuard() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	left := w.guardLeft()
-	if w.ended || w.guardReported || left == 0 {
-		return
-	}
-	w.guardReported = true
-	var names []string
-	for _, i := range w.guardedUntil(time.Now()).Nodes() {
-		names = append(names, w.Servers.Servers[i].Name)
-	}
-	text := fmt.Sprintf("the restart guard of %s allows no new lock for another %s", strings.Join(names, ", "), wording.Duration(left))
-	if w.Wait > 0 && w.Wait-time.Since(w.start) < left {
-		text += ", which outlasts --wait " + wording.Duration(w.Wait)
-	}
-	if failing := w.Servers.ErrorTexts(w.errs); failing != "" {
-		text += "; " + failing
-	}
-	w.printf("%s: %s", w.subject(), text)
 }

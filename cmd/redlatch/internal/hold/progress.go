@@ -157,8 +157,8 @@ func (w *waiter) describe(l status.Lock, heldFor time.Duration) string {
 		text += fmt.Sprintf(": %s, %v", l.HeldBy(), l.TTL)
 	case l.Verdict == status.Held:
 		text += fmt.Sprintf(": %s for at least %s", l.HeldBy(), wording.Duration(heldFor.Round(time.Second)))
-	case w.guardLeft() > 0:
-		text += ": the restart guard ends in " + wording.Duration(w.guardLeft().Round(time.Second))
+	case w.pauseLeft() > 0:
+		text += fmt.Sprintf(": %s ends in %s", w.longestPause().cause.name, wording.Duration(w.pauseLeft().Round(time.Second)))
 	case w.Permits > 1:
 		text += ": " + wording.Duration(time.Since(w.start).Round(time.Second)) + " so far"
 	}

@@ -28,7 +28,7 @@ type waiter struct {
 	detach   func() bool // keeps a later signal from ending ctx, which would shorten the wait for the release
 	start    time.Time
 	progress *progress // nil if Run does not wait
-	delaying bool      // the lock was acquired, and the start delay has begun
+	acquired bool      // the lock was acquired, so Hold can only be waiting for a delay
 
 	mu          sync.Mutex
 	ended       bool        // the wait has ended; guarded by mu
@@ -37,14 +37,14 @@ type waiter struct {
 	lineShown   bool        // the terminal shows a status line; guarded by mu
 	warned      bool        // the user was warned about a conflicting configuration; guarded by mu
 
-	guardEnds     []time.Time // when the restart guard of each server ends, or zero; guarded by mu
-	guardReported bool        // guarded by mu
+	pauses        []pause // of each server; guarded by mu
+	pauseReported bool    // guarded by mu
 }
 
 // newWaiter returns a waiter. Call it when the wait for the lock begins.
 func (c Config) newWaiter(ctx context.Context) *waiter {
 	n := len(c.Servers.Servers)
-	w := &waiter{Config: c, start: time.Now(), errs: make([]error, n), guardEnds: make([]time.Time, n)}
+	w := &waiter{Config: c, start: time.Now(), errs: make([]error, n), pauses: make([]pause, n)}
 	w.ctx, w.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	w.detach = context.AfterFunc(ctx, func() { w.cancel(context.Cause(ctx)) })
 	if c.Wait != 0 {
@@ -74,9 +74,12 @@ func (w *waiter) stopWatching() {
 // onEvent is the hook that receives the lock's events. It warns the user if another client has a conflicting
 // configuration, and reports the start delay.
 func (w *waiter) onEvent(_ context.Context, e redlatch.Event) {
-	if e.Kind == redlatch.Delaying { // comes from the goroutine of Run
+	switch e.Kind { // these events come from the goroutine of Run
+	case redlatch.Acquired: // the short delay on a new server has no event of its own
 		w.stopWatching() // from now on, the renewal judges the servers
-		w.delaying = true
+		w.acquired = true
+		return
+	case redlatch.Delaying:
 		w.progress = w.countDown(e.Delay)
 		return
 	}
@@ -102,12 +105,12 @@ func (w *waiter) observe(server int, failure error) {
 	if w.ended || w.ctx.Err() != nil { // keep the failures that have ended the wait
 		return
 	}
-	w.errs[server], w.guardEnds[server] = failure, time.Time{}
+	w.errs[server], w.pauses[server] = failure, pause{}
 	if errors.Is(failure, pool.ErrQuarantined) { // the server works, but restarted too recently to grant locks
-		w.errs[server], w.guardEnds[server] = nil, time.Now().Add(pool.QuarantineLeft(failure))
+		w.errs[server], w.pauses[server] = nil, pauseOf(failure)
 	}
-	if !w.guardReported && w.Wait != 0 && w.guardLeft() > 0 {
-		time.AfterFunc(reportDelay, w.reportGuard) // the other servers answer in the meantime
+	if !w.pauseReported && w.Wait != 0 && w.pauseLeft() > 0 {
+		time.AfterFunc(reportDelay, w.reportPause) // the other servers answer in the meantime
 	}
 	switch noQuorum := w.noQuorum(); {
 	case !noQuorum && w.quorumTimer != nil:
@@ -178,7 +181,7 @@ func (w *waiter) errorOf(err error) error {
 	switch {
 	case cause != nil && cause != ErrNoQuorum: // the caller's context is done
 		return cause
-	case w.delaying:
+	case w.acquired:
 		return fmt.Errorf("%w: %w", ErrNotStarted, w.Servers.Explain(err))
 	case w.noQuorum() && (errors.Is(err, redlatch.ErrNoQuorum) || !errors.Is(err, redlatch.ErrConfig)):
 		return w.reason()
