@@ -56,7 +56,7 @@ func TestDeployments(t *testing.T) {
 }
 
 // A deploymentRow contains the first word of each answer in a row of docs/operating.md, such as "yes".
-type deploymentRow struct{ lock, notifications, tokens, guard, delay check.AbilityState }
+type deploymentRow struct{ lock, notifications, tokens, pause, guard, delay check.AbilityState }
 
 // rowInGuide returns the row whose title begins with the given text. The row applies to names without a hash tag. The
 // second result is the answer for the restart guard with the hash tag {redlatch}.
@@ -73,11 +73,11 @@ func rowInGuide(t *testing.T, title string) (deploymentRow, check.AbilityState) 
 	answer := func(i int) check.AbilityState {
 		return check.AbilityState(strings.Trim(strings.Fields(cells[i])[0], "*,"))
 	}
-	untagged := deploymentRow{answer(1), answer(2), answer(3), answer(4), answer(5)}
-	if strings.Contains(cells[4], "{redlatch}") {
+	untagged := deploymentRow{answer(1), answer(2), answer(3), answer(4), answer(5), answer(6)}
+	if strings.Contains(cells[5], "{redlatch}") {
 		untagged.guard = check.AbilityNo
 	}
-	return untagged, answer(4)
+	return untagged, answer(5)
 }
 
 // wantRow compares a row of the guide with the report of Check and with the results of lock calls.
@@ -90,7 +90,8 @@ func wantRow(t *testing.T, title string, pools map[string]pool.Pool) {
 			}
 			l := app.ClosingLocker(t, redlatch.New(p)).With(app.LongTimeout)
 			r := l.Check(t.Context(), "nightly-*")
-			got := deploymentRow{r.Nodes[0].Locks.State, r.Nodes[0].Notifications.State, r.Nodes[0].Fences.State, r.Nodes[0].Guard.State, tryStartDelay(t, l)}
+			n := r.Nodes[0]
+			got := deploymentRow{n.Locks.State, n.Notifications.State, n.Fences.State, pauseIn(n), n.Guard.State, tryStartDelay(t, l)}
 			if r.Err() != nil && got.lock == check.AbilityYes {
 				got.lock = "unsafe"
 			}
@@ -105,6 +106,17 @@ func wantRow(t *testing.T, title string, pools map[string]pool.Pool) {
 			wantOption(t, tagged, taggedGuard, pool.ErrQuarantined)
 		})
 	}
+}
+
+// pauseIn reports whether a check has found the default pause on a node.
+func pauseIn(n check.NodeReport) check.AbilityState {
+	switch n.Protection.Kind {
+	case check.ProtectionPause:
+		return check.AbilityYes
+	case check.ProtectionNone:
+		return check.AbilityNo
+	}
+	return check.AbilityUnknown
 }
 
 // tryStartDelay reports whether a call acquires its lock and begins the start delay, or returns ErrConfig.

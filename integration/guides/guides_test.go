@@ -286,6 +286,9 @@ func TestUserInGuide(t *testing.T) {
 				t.Errorf("%s: %v", what, ability)
 			}
 		}
+		if got := report.Nodes[0].Protection; got.Kind != check.ProtectionPause {
+			t.Errorf("got the protection %v, want the default pause", got)
+		}
 		first, second := l.NewMutex("nightly-report", app.LongTimeout, redlatch.WithFence()), l.NewMutex("nightly-report", app.LongTimeout)
 		app.Lock(t, first)
 		done := make(chan error, 1)

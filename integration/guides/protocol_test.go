@@ -96,6 +96,7 @@ func receivedCommands(t *testing.T, s *servers.Server) string {
 			sender = "B: "
 		}
 		command = inbox.ReplaceAllString(strings.NewReplacer(names...).Replace(command), "inbox")
+		command = clearedServer.ReplaceAllString(command, " ID")
 		fmt.Fprintln(&all, strings.TrimRight(sender+times.ReplaceAllString(command, "…$1"), " "))
 	}
 }
@@ -103,6 +104,9 @@ func receivedCommands(t *testing.T, s *servers.Server) string {
 var (
 	// polls matches the further requests of the waiting client, with their commands, and captures the release that follows.
 	polls = regexp.MustCompile(`(?m)(?:^B: .* again.*\n(?: .*\n)*)+(A: )`)
+
+	// clearedServer matches the last argument of an acquire, after any empty ones.
+	clearedServer = regexp.MustCompile(` +- [0-9a-f]{10}$`)
 
 	announcement = regexp.MustCompile(` within \d+`)
 )
