@@ -109,17 +109,18 @@ plain lock. If hosts use different numbers, the greatest one is the limit.
 Restarts and failovers:
 
 A server that has lost a key could grant the lock to a second holder. By
-default, redlatch guards against that if scripts may call INFO:
+default, redlatch guards against that if scripts may call INFO.
 
-  - If the server restarts without its append-only file while redlatch waits,
-    redlatch pauses for one --expiry from that start, at most 30 seconds. If -w
-    ends first, the status is 69.
-  - After a failover, a waiting redlatch pauses for a second longer, unless that
-    would take more than half of the rest of -w.
-  - A new redlatch cannot tell a restart from a first start. On a server that is
-    younger than about 2 seconds, it starts the command a second later. An
-    earlier holder renews its lock every 250 ms, so it has sent SIGTERM by then.
-    A command that needs longer to stop can overlap with the next one.
+If the server restarts without its append-only file while redlatch waits,
+redlatch pauses for one --expiry from that start, at most 30 seconds. If -w ends
+first, the status is 69. After a failover, a waiting redlatch pauses for a
+second longer, unless that would take more than half of the rest of -w.
+
+A new redlatch cannot tell a restart from a first start. On a server that is
+younger than about 2 seconds, it starts the command a second later. An earlier
+holder renews its lock every 250 ms, so it has sent SIGTERM by then if it can
+reach the server. A command that needs longer to stop can overlap with the next
+one.
 
 --restart-guard 0 turns all of that off.
 
