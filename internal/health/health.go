@@ -77,7 +77,7 @@ func (s *State) Record(op pool.Op, err error) {
 func (s *State) showsRecovery(served pool.Op) bool {
 	switch pause := restart.PauseOf(s.err); {
 	case pause != nil: // other calls can have a shorter pause, or none
-		return !pause.Lasts()
+		return pause.Rest() == 0
 	case served == s.op, StopsEverything(s.err):
 		return true
 	case served == pool.Release:

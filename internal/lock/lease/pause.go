@@ -64,7 +64,7 @@ func (k *Lock) PauseLeft(o *Outcome) (left time.Duration, certain bool) {
 	for i, err := range o.Errs {
 		if pause := restart.PauseOf(err); pause != nil {
 			paused = paused.With(i)
-			ends = append(ends, pause.Left)
+			ends = append(ends, pause.Rest())
 		} else if err != nil {
 			failed = failed.With(i)
 		}

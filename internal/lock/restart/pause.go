@@ -28,8 +28,8 @@ func PauseOf(err error) *Pause {
 	return p
 }
 
-// Lasts reports whether the pause is still running.
-func (p *Pause) Lasts() bool { return time.Now().Before(p.ends) }
+// Rest returns how much of the pause is left now. It returns 0 if the pause is over.
+func (p *Pause) Rest() time.Duration { return max(time.Until(p.ends), 0) }
 
 func (p *Pause) Error() string { return p.Word(message.Style{}) }
 

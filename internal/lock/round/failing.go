@@ -2,13 +2,15 @@ package round
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/restart"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // This file ends a split vote without the nodes that are known to fail. A try keeps its keys while it waits, so the next try
-// would split too.
+// would split too. It also ends a try whose answers are outdated.
 
 // minRecoveryWait is the shortest wait for a silent node that was asked.
 const minRecoveryWait = time.Millisecond
@@ -31,6 +33,15 @@ func (r *Round) onlyFailingNodesDecide(t *Tally, limit time.Duration) bool {
 func (r *Round) waitOnlyForPeers() {
 	waited := time.Since(r.start)
 	r.timer.Reset(min(max(waited, minRecoveryWait), r.q.Limits.Timeout-waited))
+}
+
+// outlastsPause reports whether the pause of a node has ended while the try has waited for silent nodes. The next try of the
+// call may then do without them.
+func (r *Round) outlastsPause(t *Tally) bool {
+	return r.q.Retries && slices.ContainsFunc(t.Errs, func(err error) bool {
+		pause := restart.PauseOf(err)
+		return pause != nil && pause.Rest() == 0
+	})
 }
 
 // stopWaiting records an error for each node that has yet to answer. The lanes report the real results to the hooks.

@@ -153,6 +153,18 @@ func TestRecoveredNodeEndsTheWaitForAPause(t *testing.T) {
 	})
 }
 
+func TestHungNodeDoesNotProlongAPause(t *testing.T) {
+	for _, options := range [][]redlatch.Option{nil, {locktest.DropIn}} {
+		locktest.Run(t, 3, func(w *locktest.World) {
+			w.Must(w.Lock().Unlock(w.Context()))
+			w.LoseData(w.Nodes[:1])
+			w.Faulty[1].Hang()
+			time.Sleep(locktest.Expiry - time.Second)
+			w.WantWithin(time.Second+locktest.NodeTimeout+2*spread, func() { w.Lock(options...) })
+		})
+	}
+}
+
 func TestHeldLockOutlastsRestartsOfOneNodeAfterTheOther(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		held, err := w.Locker.Hold(w.Context(), locktest.Name)
