@@ -95,7 +95,7 @@ func TestImpatientCallsPassThePausedOnes(t *testing.T) {
 				failOver()
 				w.Must(holder.Unlock(w.Context()))
 
-				if kind == "polling" || kind == "two tries" { // their delays would decide the result
+				if kind == "polling" || kind == "two tries" || kind == "generated value" { // their delays would decide the result
 					locker = w.Locker
 				}
 				var impatient sync.WaitGroup
