@@ -117,9 +117,12 @@ func (j *gridJudge) pairs(c *cell, fresh int) (pairs []pair) {
 	return pairs
 }
 
+// hasOwnSecondHolder reports whether the working tree has a second holder that the judge's runs do not excuse. They excuse none
+// after an empty restart, because the pause promises one holder there.
 func (c *comparison) hasOwnSecondHolder(pairs []pair) bool {
 	sum := sumOf(pairs)
-	return c.measure == secondHolders && sum.ours.SecondHolders > 0 && sum.theirs.SecondHolders == 0
+	excused := sum.theirs.SecondHolders > 0 && !c.cell.scenario.has("restart=empty")
+	return c.measure == secondHolders && sum.ours.SecondHolders > 0 && !excused
 }
 
 func sumOf(pairs []pair) (sum pair) {

@@ -89,7 +89,7 @@ func (s *setup) knobs() []knob {
 		{"spread", onRequest, "no yes", "those jobs begin one after another, so that their renewals are evenly spread", yes(&s.spread)},
 		{"burst", .06, "0 120", "the first process locks {} different names at once", count(&s.burst, 0)},
 		{"batch", onRequest, "0", "the first process acquires {} locks in quick succession, and keeps them beyond the expiry", count(&s.batch, 0)},
-		{"shards", onRequest, "0", "the last process tries {} locks of the first one, after the first server has restarted empty", count(&s.shards, 0)},
+		{"shards", onRequest, "0", "the last process tries {} locks of the first one, after the first server has lost its keys", count(&s.shards, 0)},
 		{"warm", onRequest, "0", "the first process begins with {} concurrent GETs, which leave idle connections", count(&s.warm, 0)},
 		{"flood", onRequest, "0", "{} goroutines of the first process send GETs without a pause", count(&s.flood, 0)},
 

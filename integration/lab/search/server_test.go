@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"io"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,6 +25,7 @@ type server struct {
 	trace                func(event string)
 
 	commands, dials atomic.Int64
+	identity        atomic.Pointer[identity]
 
 	links []*link // one for each process
 
@@ -39,18 +41,28 @@ func newServer(s *setup, trace func(event string)) *server {
 		panic(err)
 	}
 	first.Close()
-	m.Server().SetPreHook(func(peer *resp.Peer, command string, _ ...string) bool {
+	result := &server{Miniredis: m, roundTrip: s.roundTrip, dialTrips: s.dialTrips, busy: s.busy, trace: trace}
+	result.identity.Store(oldIdentity())
+	m.Server().SetPreHook(func(peer *resp.Peer, command string, args ...string) bool {
 		denied := s.noChannels && (command == "SUBSCRIBE" || command == "PUBLISH")
 		if denied {
 			peer.WriteError("NOPERM No permissions to access a channel")
 		}
-		return denied
+		return denied || command == "INFO" && result.tell(peer, args)
 	})
-	result := &server{Miniredis: m, roundTrip: s.roundTrip, dialTrips: s.dialTrips, busy: s.busy, trace: trace}
 	for range s.processes {
 		result.links = append(result.links, &link{server: result})
 	}
 	return result
+}
+
+// tell answers INFO with the given arguments, and returns false if it leaves the command to miniredis.
+func (s *server) tell(peer *resp.Peer, args []string) bool {
+	text := s.identity.Load().info(strings.Join(args, " "))
+	if text != "" {
+		peer.WriteBulk(text)
+	}
+	return text != ""
 }
 
 // connections counts the connections that neither end has closed.
@@ -72,7 +84,8 @@ func (s *server) commandArrival(data []byte) time.Time {
 	beginsCommand := bytes.HasPrefix(data, []byte("*"))       // a long script takes several writes
 	keepsAlive := bytes.HasSuffix(data, []byte("\nPING\r\n")) // rueidis pings each idle connection once a second
 	if beginsCommand && !keepsAlive && !bytes.Contains(data, []byte(page)) {
-		s.commands.Add(int64(1 + bytes.Count(data, []byte("\r\n*"))))
+		stars := bytes.Count(data, []byte("\r\n*\r\n")) // arguments, which begin no command
+		s.commands.Add(int64(1 + bytes.Count(data, []byte("\r\n*")) - stars))
 		s.traceCommand(data)
 	}
 	t := time.Now().Add(s.oneWay())
@@ -137,7 +150,7 @@ func (s *server) die() {
 // failover, the address is silent, and the old connections remain open and silent for good.
 func (s *server) replace(how string, outage time.Duration) {
 	s.trace("is replaced")
-	if how == "failover" {
+	if how == failover {
 		for _, l := range s.links {
 			l.drop(outage)
 		}
@@ -145,9 +158,10 @@ func (s *server) replace(how string, outage time.Duration) {
 		s.die()
 	}
 	s.Server().Dispatch(resp.NewPeer(bufio.NewWriter(io.Discard)), []string{"SCRIPT", "FLUSH"})
-	if how == "empty" {
+	if how == empty || how == lostWrites {
 		s.FlushAll()
 	}
+	s.identity.Store(s.identity.Load().successor(how, time.Now().Add(outage)))
 	time.Sleep(outage) // in virtual time
 	s.mu.Lock()
 	defer s.mu.Unlock()

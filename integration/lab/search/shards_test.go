@@ -11,7 +11,8 @@ import (
 const shardWorkers = 32
 
 // startShards makes the first process acquire many locks, the shards. The drop-in extends them all once, and Do keeps them
-// for a minimum hold. The first server then restarts empty, and the last process tries each shard while it is still valid.
+// for a minimum hold. The first server then restarts, and the last process tries each shard while it is still valid. That server
+// loses its keys unnoticed, because a pause would hide a key that the other servers lack.
 func (w *worker) startShards() {
 	if w.shards == 0 {
 		return
@@ -24,7 +25,7 @@ func (w *worker) startShards() {
 		prolonged = scale(w.expiry, .55)
 		w.after(prolonged, func() { inPool(held, func(q *request) { q.extend() }) })
 	}
-	w.after(prolonged+scale(w.expiry, .3), func() { w.fleet[0].replace("empty", w.outage) })
+	w.after(prolonged+scale(w.expiry, .3), func() { w.fleet[0].replace(lostWrites, w.outage) })
 
 	// A key that has missed the extension has expired by then. A refusal is the right result, so the counts omit it.
 	w.after(prolonged+scale(w.expiry, .65), func() { inPool(tried, func(q *request) { q.tryShard() }) })
