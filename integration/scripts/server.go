@@ -26,6 +26,7 @@ type Server struct {
 	mu       sync.Mutex
 	ids      IDs               // guarded by mu
 	stats    string            // guarded by mu
+	sections map[string]string // the sections of INFO that a test has set; guarded by mu
 	denied   map[string]string // the error for each command that the user may not run; guarded by mu
 	commands []string          // the commands since the last call of Commands; guarded by mu
 }
@@ -39,7 +40,7 @@ type IDs struct {
 
 // NewServer starts a server that stops when the test ends.
 func NewServer(t testing.TB) *Server {
-	s := &Server{Miniredis: miniredis.NewMiniRedis(), ids: IDs{"a1", "b1", -1}, denied: make(map[string]string)}
+	s := &Server{Miniredis: miniredis.NewMiniRedis(), ids: IDs{"a1", "b1", -1}, sections: make(map[string]string), denied: make(map[string]string)}
 	t.Cleanup(s.Close)
 	s.ClockTTL(true)
 	s.dial(t).Close() // starts the server
@@ -59,6 +60,21 @@ func (s *Server) SetStats(stats string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stats = stats
+}
+
+// SetInfo sets the text of a section of INFO, which then no longer follows [Server.SetIDs]. The default sections lack the
+// uptime, so they do not tell a look who the server is.
+func (s *Server) SetInfo(section, text string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sections[section] = text
+}
+
+// Refuse makes the server reject a command with the given error, even in scripts, until the next call of [Server.Deny].
+func (s *Server) Refuse(command, message string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.denied[command] = message
 }
 
 // Deny makes the server reject the given commands, even in scripts. The server accepts all other commands.
@@ -89,6 +105,10 @@ func (s *Server) answer(c *server.Peer, command string, args ...string) bool {
 	s.commands = append(s.commands, command)
 	if refusal := s.denied[command]; refusal != "" {
 		c.WriteError(refusal)
+		return true
+	}
+	if command == "INFO" && len(args) == 1 && s.sections[args[0]] != "" {
+		c.WriteBulk(s.sections[args[0]])
 		return true
 	}
 	if command == "INFO" && slices.Equal(args, []string{"server"}) {

@@ -1,0 +1,275 @@
+package scripts
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+)
+
+const (
+	serverID = "0a1b2c3d4e"
+	runID    = "f00df00df00df00df00df00df00df00df00df00d"
+
+	// These are values of pool.Request.Look.
+	listed   = "- 9999999999 " + serverID
+	unlisted = "- 9999999999"
+)
+
+// identity contains the sections of INFO of a master that has been running for between 4.25 and 5.25 s.
+var identity = map[string]string{
+	"replication": "# Replication\r\nrole:master\r\nmaster_replid:" + serverID + strings.Repeat("5", 30) +
+		"\r\nmaster_replid2:" + strings.Repeat("0", 40) + "\r\nsecond_repl_offset:-1\r\n",
+	"server": "# Server\r\nredis_version:7.4.0\r\nredis_mode:standalone\r\nrun_id:" + runID +
+		"\r\nserver_time_usec:1700000000250999\r\nuptime_in_seconds:5\r\n",
+	"persistence": "# Persistence\r\naof_enabled:0\r\naof_last_rewrite_time_sec:-1\r\n",
+}
+
+// origin is what a client learns from identity.
+var origin = pool.Origin{Run: runID, Age: 4250 * ms}
+
+// withIdentity runs the test in Lua 5.1 and in Lua 5.4, on a server that tells who it is.
+func withIdentity(t *testing.T, test func(w *world)) {
+	for _, version := range []string{"5.1", "5.4"} {
+		t.Run("Lua "+version, func(t *testing.T) {
+			inVirtualTime(t, func(w *world) {
+				if version == "5.4" {
+					w.node = pool.NewRedis(startLua54(w.T, w.node.Commander()))
+				}
+				for section, text := range identity {
+					w.SetInfo(section, text)
+				}
+				test(w)
+			})
+		})
+	}
+}
+
+// editInfo sets a section of INFO to that of identity, with one part replaced.
+func (w *world) editInfo(section, old, replacement string) {
+	w.SetInfo(section, strings.Replace(identity[section], old, replacement, 1))
+}
+
+func looking(look string, req pool.Request) pool.Request {
+	req.Look = look
+	return req
+}
+
+// tries returns the request that set.lua serves.
+func tries(look, value string) pool.Request { return looking(look, request(pool.Acquire, value)) }
+
+// wantsSeen is like wants, and compares the contents of the Origin.
+func (w *world) wantsSeen(want pool.Answer, req pool.Request) {
+	w.Helper()
+	if got, err := w.node.Ask(w.Context(), req); !reflect.DeepEqual(got, want) || err != nil {
+		w.Errorf("with the look %q: got %+v, %+v, %v, want %+v, %+v", req.Look, got, got.Origin, err, want, want.Origin)
+	}
+}
+
+// wantsInfos checks how often the server has received INFO since the last call of TakeCommands.
+func (w *world) wantsInfos(want int) {
+	w.Helper()
+	if got := strings.Count(fmt.Sprint(w.TakeCommands()), "INFO"); got != want {
+		w.Errorf("got INFO %d times, want %d", got, want)
+	}
+}
+
+// eachAcquire runs the test with a request for each script that contains look.lua. Each request acquires a free lock.
+func eachAcquire(t *testing.T, test func(w *world, req pool.Request)) {
+	edit := func(req pool.Request, f func(*pool.Request)) pool.Request {
+		f(&req)
+		return req
+	}
+	fencedWait := edit(waits("a", ""), func(req *pool.Request) { req.Fenced = true })
+	shortCounter := func(req *pool.Request) { req.CounterTTL = time.Minute }
+	all := map[string]pool.Request{
+		"set":                     request(pool.Acquire, "a"),
+		"acquire":                 edit(request(pool.Acquire, "a"), func(req *pool.Request) { req.Explain = true }),
+		"wait":                    waits("a", ""),
+		"claim":                   edit(waits("a", ""), func(req *pool.Request) { req.OwnKey = true }),
+		"vote+acquire":            fenced("a"),
+		"vote+wait":               fencedWait,
+		"counterttl+vote+acquire": edit(fenced("a"), shortCounter),
+		"counterttl+vote+wait":    edit(fencedWait, shortCounter),
+		"join+wait":               asReader(pool.Acquire, "a"),
+	}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		t.Run(name, func(t *testing.T) { withIdentity(t, func(w *world) { test(w, all[name]) }) })
+	}
+}
+
+// withoutLook returns the answer to a request that does not look, and the keys that it leaves. It then deletes those keys.
+func (w *world) withoutLook(req pool.Request) (pool.Answer, []string) {
+	w.Helper()
+	a, err := w.node.Ask(w.Context(), req)
+	if err != nil || a.Server != "" {
+		w.Fatalf("without a look: got %+v, %v, want an answer without a server", a, err)
+	}
+	keys := w.Keys()
+	w.FlushAll()
+	return a, keys
+}
+
+func TestListedServerRunsTheAcquire(t *testing.T) {
+	eachAcquire(t, func(w *world, req pool.Request) {
+		want, keys := w.withoutLook(req)
+		want.Server = serverID
+		w.wantsSeen(want, looking(listed, req))
+		w.wantsKeys(keys...)
+	})
+}
+
+func TestAnyServerRunsTheAcquireAndDescribesItself(t *testing.T) {
+	eachAcquire(t, func(w *world, req pool.Request) {
+		want, keys := w.withoutLook(req)
+		want.Server, want.Origin = serverID, &origin
+		w.wantsSeen(want, looking(pool.AnyServer, req))
+		w.wantsKeys(keys...)
+	})
+}
+
+func TestUnlistedServerRunsNothing(t *testing.T) {
+	eachAcquire(t, func(w *world, req pool.Request) {
+		for _, look := range []string{unlisted, "-"} {
+			w.wantsSeen(pool.Answer{Server: serverID, Origin: &origin}, looking(look, req))
+			w.wantsKeys()
+		}
+	})
+}
+
+func TestLookAtAListedServerReadsOneSection(t *testing.T) {
+	withIdentity(t, func(w *world) {
+		w.wants(pool.Answer{State: pool.Yes, Server: serverID}, tries(listed, "a"))
+		w.wantsInfos(1)
+	})
+}
+
+func TestSetLeavesATakenLockAlone(t *testing.T) {
+	withIdentity(t, func(w *world) {
+		w.wants(pool.Answer{State: pool.Yes, Server: serverID}, tries(listed, "a"))
+		time.Sleep(500 * ms)
+		for _, value := range []string{"a", "b"} {
+			w.wants(pool.Answer{State: pool.Other, Server: serverID}, tries(listed, value))
+		}
+		w.wantsKeys("k = a, 1s")
+	})
+}
+
+func TestSetPassesARefusalOn(t *testing.T) {
+	withIdentity(t, func(w *world) {
+		const full = "OOM command not allowed when used memory > 'maxmemory'."
+		w.Refuse("SET", full)
+		w.wantsRefusal(full, tries(listed, "a"))
+	})
+}
+
+func TestReplicaRepliesReadOnlyToALook(t *testing.T) {
+	const readOnly = "READONLY You can't write against a read only replica."
+	for version, refusal := range map[string]string{
+		"Redis 7": readOnly + " script: 0123, on @user_script:1.",
+		"Redis 6": "@user_script: 1: -" + readOnly,
+	} {
+		t.Run(version, func(t *testing.T) {
+			withIdentity(t, func(w *world) {
+				w.editInfo("replication", "role:master", "role:slave")
+				w.Refuse("SET", refusal)
+				for _, look := range []string{listed, unlisted, pool.AnyServer} {
+					w.wantsRefusal(readOnly, tries(look, "a"))
+				}
+			})
+		})
+	}
+}
+
+func TestOriginOfAServer(t *testing.T) {
+	const rewrite = "aof_last_rewrite_time_sec:-1\r\n"
+	aof := func(rewriteTook, size, base int) string {
+		return fmt.Sprintf("aof_last_rewrite_time_sec:%d\r\naof_last_write_status:ok\r\naof_current_size:%d\r\naof_base_size:%d\r\n", rewriteTook, size, base)
+	}
+	for name, test := range map[string]struct {
+		section, old, replacement string
+		want                      pool.Origin // without Run
+	}{
+		"a promoted replica":     {"replication", "replid2:00000000000", "replid2:00abcdef123", pool.Origin{Age: origin.Age, Predecessor: "00abcdef12"}},
+		"no second id":           {"replication", "master_replid2:", "other:", pool.Origin{Age: origin.Age}},
+		"no server_time_usec":    {"server", "server_time_usec:", "other:", pool.Origin{Age: 4 * time.Second}},
+		"early in a second":      {"server", "250999", "007000", pool.Origin{Age: 4007 * ms}},
+		"just started":           {"server", "seconds:5", "seconds:0", pool.Origin{}},
+		"a clock that went back": {"server", "seconds:5", "seconds:-30", pool.Origin{}},
+		"a Redis Cluster":        {"server", "standalone", "cluster", pool.Origin{Age: origin.Age, Cluster: true}},
+		"Valkey":                 {"server", "redis_mode", "server_mode", pool.Origin{Age: origin.Age}},
+		"a cluster of Valkey":    {"server", "redis_mode:standalone", "server_mode:cluster", pool.Origin{Age: origin.Age, Cluster: true}},
+		"no mode":                {"server", "redis_mode", "other", pool.Origin{Age: origin.Age}},
+		"a loaded AOF":           {"persistence", rewrite, aof(-1, 4096, 88), pool.Origin{Age: origin.Age, Loaded: true}},
+		"an AOF without keys":    {"persistence", rewrite, aof(-1, 88, 88), pool.Origin{Age: origin.Age}},
+		"a new AOF with writes":  {"persistence", rewrite, aof(-1, 4096, 0), pool.Origin{Age: origin.Age}},
+		"a rewritten AOF":        {"persistence", rewrite, aof(0, 4096, 4096), pool.Origin{Age: origin.Age}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withIdentity(t, func(w *world) {
+				w.editInfo(test.section, test.old, test.replacement)
+				test.want.Run = runID
+				w.wantsSeen(pool.Answer{Server: serverID, Origin: &test.want}, tries(unlisted, "a"))
+			})
+		})
+	}
+}
+
+func TestServerThatTellsNothingRunsTheAcquire(t *testing.T) {
+	for name, hide := range map[string]func(w *world){
+		"INFO is denied":    func(w *world) { w.Deny("INFO") },
+		"INFO is unknown":   func(w *world) { w.Refuse("INFO", "ERR unknown command 'INFO'") },
+		"no replication id": func(w *world) { w.editInfo("replication", "master_replid:", "other:") },
+		"no run id":         func(w *world) { w.editInfo("server", "run_id", "other") },
+		"no uptime":         func(w *world) { w.editInfo("server", "uptime_in_seconds", "other") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withIdentity(t, func(w *world) {
+				hide(w)
+				w.wants(pool.Answer{State: pool.Yes}, tries(unlisted, "a"))
+				w.wants(pool.Answer{State: pool.Other}, tries(pool.AnyServer, "b"))
+				w.wantsKeys("k = a, 1.5s")
+			})
+		})
+	}
+}
+
+// An aclChecker gives each script the function redis.acl_check_cmd of Redis 7, which miniredis lacks.
+type aclChecker struct {
+	pool.Commander
+	body string // of the function, whose first parameter is command
+}
+
+func (c aclChecker) Do(ctx context.Context, timeout time.Duration, args ...any) (any, bool, error) {
+	if text := scriptText(args); text != "" {
+		check := "local redis = setmetatable({ acl_check_cmd = function(command) " + c.body + " end }, { __index = redis })\n"
+		args = append([]any{"EVAL", check + text}, args[2:]...)
+	}
+	return c.Commander.Do(ctx, timeout, args...)
+}
+
+func TestLookAsksForItsRightFirst(t *testing.T) {
+	for name, test := range map[string]struct {
+		body  string
+		want  pool.Answer
+		infos int
+	}{
+		"allowed": {"return command == 'INFO'", pool.Answer{State: pool.Yes, Server: serverID}, 1},
+		"denied":  {"return command ~= 'INFO'", pool.Answer{State: pool.Yes}, 0},
+		"renamed": {"error('Invalid command passed to redis.acl_check_cmd()')", pool.Answer{State: pool.Yes}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withIdentity(t, func(w *world) {
+				w.node = pool.NewRedis(aclChecker{w.node.Commander(), test.body})
+				w.wants(test.want, tries(listed, "a"))
+				w.wantsInfos(test.infos)
+			})
+		})
+	}
+}
