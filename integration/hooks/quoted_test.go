@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -22,12 +23,11 @@ var dropIns = map[string]func(*redis.Client) *redsync.Redsync{
 	"redsync's pool": func(c *redis.Client) *redsync.Redsync { return redsync.New(original9.NewPool(c)) },
 }
 
-// failOnce returns a hook that prints all commands, and fails the first one, before or after sending it.
+// failOnce returns a hook that prints all commands, and fails the first one for the lock "job", before or after sending it.
 func failOnce(failure error, sends bool) hook9 {
 	var failed atomic.Bool
 	return func(ctx context.Context, cmd redis.Cmder, next redis.ProcessHook) error {
-		_ = cmd.String()
-		if failed.Swap(true) {
+		if !strings.Contains(cmd.String(), "job") || failed.Swap(true) {
 			return next(ctx, cmd)
 		}
 		if sends {
@@ -46,8 +46,9 @@ func TestQuotedReplyDecidesNothing(t *testing.T) {
 					failure := errors.New("another command has failed: " + reply)
 					addr := pooltest.NewServer(t).Addr()
 					newMutex := func() *redsync.Mutex {
-						client := failOnce(failure, sends).client(t, addr)
-						return open(client).NewMutex("job", redsync.WithExpiry(time.Hour))
+						rs := open(failOnce(failure, sends).client(t, addr))
+						lockOnce(t, rs)
+						return rs.NewMutex("job", redsync.WithExpiry(time.Hour))
 					}
 					if err := newMutex().TryLock(); !errors.Is(err, failure) {
 						t.Errorf("TryLock: got %v, want the error of the hook", err)
@@ -57,6 +58,14 @@ func TestQuotedReplyDecidesNothing(t *testing.T) {
 			}
 		}
 	}
+}
+
+// lockOnce lets a client learn who its server is. Until then, a failed try is repeated as plain SET NX, which a mock may expect.
+func lockOnce(t *testing.T, rs *redsync.Redsync) {
+	m := rs.NewMutex("first", redsync.WithExpiry(time.Hour))
+	must(t, m.Lock())
+	_, err := m.Unlock()
+	must(t, err)
 }
 
 // Depending on its version, go-redis quotes or wraps the null reply of a Sentinel that does not know the master.
