@@ -22,7 +22,7 @@ type layout struct {
 	servers    []state               // the state of each server when the play begins
 	later      map[int]state         // the states that change at changeTime, by the number of the server
 	extraTrips map[int]time.Duration // added to the round trips, by the number of the server
-	guard      time.Duration         // the restart guard of all clients, or 0
+	guard      time.Duration         // the restart guard of all clients, or 0 for the default protection
 	judgedFrom time.Duration         // calls that begin earlier may fail, but must not break exclusion
 }
 
@@ -40,6 +40,7 @@ var layouts = []layout{
 	{name: "full", servers: []state{full, healthy, healthy}},
 	{name: "guard", servers: []state{restarted, healthy, healthy}, guard: restartGuard},
 	{name: "hangs-later", servers: []state{healthy, healthy, healthy}, later: map[int]state{0: hung}, judgedFrom: changeTime + 2*nodeTimeout},
+	{name: "restarts-later", servers: []state{healthy, healthy, healthy}, later: map[int]state{0: restarted}, judgedFrom: changeTime + 2*nodeTimeout},
 }
 
 // judge returns the layout with which l is compared: one healthy server, whose clients have the same options.

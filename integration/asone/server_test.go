@@ -18,7 +18,7 @@ const (
 	downSlowly       // refuses connections, which the client reports only after its retries
 	hung             // accepts requests, but does not answer
 	full             // rejects requests that need memory
-	restarted        // has just lost its data, so the restart guard rejects new locks
+	restarted        // has just lost its data, so the restart guard or the pause rejects new locks
 )
 
 const (

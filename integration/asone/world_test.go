@@ -65,8 +65,11 @@ func (w *world) startReplica(number int) *replica {
 	r := &replica{
 		number:  number,
 		address: "replica-" + strconv.Itoa(number),
-		guard:   redlatch.WithRestartGuard(w.guard),
+		guard:   func(*redlatch.Mutex) {},
 		dropIn:  redsync.New(pools...),
+	}
+	if w.guard > 0 { // a guard of 0 would turn the default protection off
+		r.guard = redlatch.WithRestartGuard(w.guard)
 	}
 	r.locker = r.dropIn.Redlatch().With(r.guard, redlatch.WithOwner(r.address))
 	return r
