@@ -68,6 +68,7 @@ func TestDailyStandbyTakesOver(t *testing.T) {
 			withAndWithoutDelay(t, func(s *service) {
 				var j journal
 				first, standby := s.addDaily(&j, "Monday"), s.addDaily(&j, "Monday")
+				time.Sleep(100 * time.Millisecond) // otherwise, the last replica would ask in the very millisecond of the expiry
 				s.addDaily(&j, "Monday")
 				s.sleepUntil(time.Minute)
 				test.fault(first)
