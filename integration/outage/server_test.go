@@ -2,6 +2,7 @@ package outage
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -10,6 +11,8 @@ import (
 	"time"
 
 	"github.com/gomodule/redigo/redis"
+
+	"github.com/redlatch/redlatch/pool"
 )
 
 // An outage is a way in which a server is away.
@@ -90,29 +93,38 @@ func (s *distantServer) serve(conn net.Conn) {
 			timeout, _ := time.ParseDuration(args[2] + "s")
 			<-time.After(timeout)
 		}
-		io.WriteString(conn, s.reply(command)+"\r\n")
+		io.WriteString(conn, s.reply(command, args[1:])+"\r\n")
 	}
 }
 
-func (s *distantServer) reply(command string) string {
+func (s *distantServer) reply(command string, args []string) string {
 	if s.left(loading) > 0 {
 		return "-LOADING Redis is loading the dataset in memory"
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch command {
-	case "SET":
-		return "+OK"
 	case "BLPOP":
 		return "$-1"
 	case "EVAL":
 		s.hasScript = true
-		return ":1"
+		return success(args[0])
 	case "EVALSHA":
 		if s.hasScript {
-			return ":1"
+			return success(args[0])
 		}
 		return "-NOSCRIPT No matching script"
 	}
 	return "-ERR unknown command"
+}
+
+var acquire = pool.Scripts()["look+set"]
+
+// success returns the reply of the script with the given text or hash. An acquire finds a server that has been running for a day.
+func success(script string) string {
+	if script != acquire.Hash && script != acquire.Text {
+		return ":1"
+	}
+	const seen = "0123456789 0123456789 0 standalone 86400 0 0"
+	return fmt.Sprintf("*2\r\n:1\r\n$%d\r\n%s", len(seen), seen)
 }
