@@ -112,7 +112,7 @@ func (j *gridJudge) play(suspects []*comparison, fresh int) {
 func (j *gridJudge) pairs(c *cell, fresh int) (pairs []pair) {
 	theirs, ours := j.theirs.runsOf(c), j.ours.runsOf(c)
 	for i := range c.runs + fresh {
-		pairs = append(pairs, pair{theirs[i], ours[i]})
+		pairs = append(pairs, pair{theirs: theirs[i], ours: ours[i]})
 	}
 	return pairs
 }

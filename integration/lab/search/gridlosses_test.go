@@ -20,5 +20,23 @@ var acceptedLosses = map[string][]acceptedLoss{
 		{"rueidis/((dead|failover)/Lock1s/generated|failover/Lock1s/recurring)", lockErrors, 6, singleCopy},
 		{"(v9|redigo)/none/.*/minuteoverload", finishedRequests, 33, noBooking},
 		{"(v9|redigo)/none/.*/minuteoverload", lockErrors, 38, noBooking},
+
+		// One request arrives in each second of the pause.
+		{"/empty/(TryLock|DoNoWait)/", lockErrors, 10, restartPause},
+		{"/empty/(Lock|Do)1s/", lockErrors, 8.5, restartPause},
+		{"/empty/(Lock|Do)3s/", lockErrors, 6.5, restartPause},
+	},
+	"0.9.0": {
+		{"/empty/(TryLock|DoNoWait)/", lockErrors, 10, restartPause},
+		{"/empty/(Lock|Do)1s/", lockErrors, 8.5, restartPause},
+		{"/empty/(Lock|Do)3s/", lockErrors, 6.5, restartPause},
+		{"/empty/(Lock|Do)1s/", slowestFailure, 1.1, restartPause},
+		{"/empty/(Lock|Do)3s/", slowestFailure, 3.1, restartPause},
+		{"/empty/(Lock|Do)3s/", lockWait, 450, restartPause},
+		{"/empty/(Lock|Do)/quiet", lockWait, 2500, restartPause},
+		{"/empty/.*/leader", leaderless, 9, restartPause},
+		{"/failover/(Lock|Do)/(quiet|busy|idle|generated)", lockWait, 5200, failoverPause},
+		{"/failover/Lock/recurring", lockWait, 2700, failoverPause},
+		{"/failover3/Do/hundreds", lockWait, 250, failoverPause},
 	},
 }

@@ -53,7 +53,11 @@ func (j *judge) pair(s scenario, number int) pair {
 		seed := seedOf(j.seed, number)
 		theirs := j.theirs(order{s, seed, 0})
 		ours := j.ours(order{s, seed, theirs.Length})
-		j.known[key] = pair{theirs, ours}
+		p := pair{theirs: theirs, ours: ours}
+		if longer := s.withPauseAsOutage(); longer != nil && j.lacksPause() {
+			p.longerOutage = j.theirs(order{longer, seed, theirs.Length})
+		}
+		j.known[key] = p
 	}
 	return j.known[key]
 }

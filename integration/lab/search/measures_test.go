@@ -3,11 +3,15 @@ package search
 import "slices"
 
 // A pair contains the counts of both libraries for the same requests.
-type pair struct{ theirs, ours counts }
+type pair struct {
+	theirs, ours counts
+	longerOutage counts // of the judge, for a [pausePrice]; without runs if none applies
+}
 
 func (p *pair) add(other pair) {
 	p.theirs.add(other.theirs)
 	p.ours.add(other.ours)
+	p.longerOutage.add(other.longerOutage)
 }
 
 // extraTime returns how many more milliseconds the working tree's successful calls have taken in all.
@@ -41,6 +45,9 @@ func (m measure) within(other margin) *measure {
 
 func (m *measure) worse(s scenario, p pair) bool {
 	if !s.hasAll(m.needs) {
+		return false
+	}
+	if p.longerOutage.Runs > 0 && m.paysForPause(s) && !m.worse(s, pair{theirs: p.longerOutage, ours: p.ours}) {
 		return false
 	}
 	if m.unless != "" && s.hasAll(m.unless) && m.of(&p.theirs) > 0 {

@@ -107,6 +107,13 @@ func TestGridReplaysWorseCells(t *testing.T) {
 	}
 }
 
+func TestNoJudgeExcusesASecondHolderAfterAnEmptyRestart(t *testing.T) {
+	j := &gridJudge{standard: newStandard("HEAD"), theirs: sideOf(secondHolderIn(1)), ours: sideOf(secondHolderIn(1))}
+	if worse := j.worseIn(cellsLike(t, "v9/empty/Do/leader")); len(worse) != 1 || !j.fails(worse[0]) {
+		t.Errorf("got %v, want one measure that fails the grid", worse)
+	}
+}
+
 func TestFewerFinishedRequestsAreALoss(t *testing.T) {
 	finishing := func(n int) *side { return sideOf(func(_ int, c *counts) { c.Finished = n }) }
 	j := &gridJudge{standard: newStandard("HEAD"), theirs: finishing(64), ours: finishing(12)}

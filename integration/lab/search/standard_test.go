@@ -61,6 +61,9 @@ func newStandard(name string) *standard {
 
 func (std *standard) isRedsync() bool { return std.kind == original }
 
+// lacksPause reports whether the prices of the pause apply against the standard.
+func (std *standard) lacksPause() bool { return slices.Contains(withoutPause, std.name) && !*control }
+
 func (std *standard) String() string {
 	if std.isRedsync() {
 		return std.name
