@@ -41,7 +41,7 @@ func withBookings(faults ...rule) []rule {
 func (s *step) book() bool {
 	guarded := s.Guards[s.clientID-1] > 0 && !s.BooksWithGuard
 	switch {
-	case s.client.phase == idle, guarded, s.acquireIsOver(), s.node.owner == 0, s.hasKey():
+	case s.client.phase == idle, guarded, s.paused(), s.acquireIsOver(), s.node.owner == 0, s.hasKey():
 		return false
 	case s.NoLateAcquires && s.client.phase != asking:
 		return false

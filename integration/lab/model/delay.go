@@ -15,7 +15,7 @@ var loseDataBetweenDelays = rule{loseData.text, "", func(s *step) bool {
 
 // beginDelay begins the start delay of a client that has just acquired the lock.
 func (s *step) beginDelay() {
-	s.client.delaying, s.client.delay = true, s.Delays[s.clientID-1]
+	s.client.delaying, s.client.delay = true, s.workDelay()
 	if s.DelaysFromRequest {
 		s.client.delay -= s.expiry() - s.client.until
 	}

@@ -22,7 +22,7 @@ func read(t *testing.T, file string) string {
 
 // The tests of package sim search Assumptions and Errors, because they replay the events with the real code.
 func TestScenarios(t *testing.T) {
-	for _, sc := range Selected(slices.Concat(Promises, Readers, Lapses, Bookings, TopUps)) {
+	for _, sc := range Selected(slices.Concat(Promises, Readers, Lapses, Bookings, TopUps, Pauses)) {
 		t.Run(sc.Name, func(t *testing.T) {
 			result := sc.Search()
 			fmt.Fprintln(t.Output(), result)

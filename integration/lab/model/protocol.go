@@ -172,7 +172,7 @@ func (s *step) grant() bool {
 	switch {
 	case s.client.reads:
 		return s.join()
-	case s.client.phase == idle, !s.usesNode(), s.node.dataAge < s.Guards[s.clientID-1], s.acquireIsOver():
+	case s.client.phase == idle, !s.usesNode(), s.node.dataAge < s.Guards[s.clientID-1], s.paused(), s.acquireIsOver():
 		return false
 	case s.NoLateAcquires && s.client.phase != asking:
 		return false
@@ -229,7 +229,7 @@ func (s *step) holdLock() bool {
 	default:
 		return false
 	}
-	if s.Delays[s.clientID-1] > 0 {
+	if s.workDelay() > 0 {
 		s.beginDelay()
 	} else {
 		s.checkOtherHolders()
@@ -480,6 +480,7 @@ func (s *state) inUse() (used uint8) {
 
 // tick lets a tick pass on all clocks.
 func (s *step) tick() bool {
+	s.keepVigil()
 	for i := range s.nodes {
 		n := &s.nodes[i]
 		n.tick()

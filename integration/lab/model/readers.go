@@ -71,7 +71,7 @@ func (s *step) join() bool {
 	switch {
 	case s.client.phase == idle, !s.usesNode(), s.NoLateAcquires && s.client.phase != asking:
 		return false
-	case s.guarded() && !(s.UnguardedJoin && s.shared()):
+	case s.guarded() && !(s.UnguardedJoin && s.shared()), s.paused():
 		return false
 	case s.node.owner != 0 && !s.hasKey() && !s.shared():
 		return false
@@ -88,7 +88,7 @@ func (s *step) join() bool {
 // meanwhile.
 func (s *step) reserveForReaders() bool {
 	switch {
-	case s.client.phase == idle, s.NoLateAcquires && s.client.phase != asking, !s.usesNode(), s.guarded():
+	case s.client.phase == idle, s.NoLateAcquires && s.client.phase != asking, !s.usesNode(), s.guarded(), s.paused():
 		return false
 	case s.node.owner == 0:
 		s.setKey(1)

@@ -19,6 +19,8 @@ type World struct {
 	OldMasterServes      int8    // for how many ticks an old master serves after a failover; 0: only for a moment
 	Faults               []rule
 
+	Protections [3]protection // of each client without the restart guard and the start delay: see pause.go
+
 	// Thirds makes a tick a third of the expiry. Only then can the answer to a renewal prolong the lock although a later
 	// renewal is under way.
 	Thirds bool
@@ -80,6 +82,11 @@ type World struct {
 	CountsFromLastCopy    bool // the validity counts from the latest copy of an acquire, although an earlier one was answered
 	DelaysFromRequest     bool // the start delay counts from the request for the lock, and not from the answer
 	CountsAnyKey          bool // if a copy of an acquire finds a key, the client assumes that another copy has set it
+
+	PauseEndsEarly int8 // by this many ticks
+	LogEndsPause   bool // a restart from an append-only file makes a client forget the restart before it
+	NoYoungDelay   bool // a watchful client does not delay its work
+	NoVigil        bool // a watchful holder need not notice a loss
 
 	UnconfirmedTopUp   bool // a top-up sets keys although no quorum has confirmed the lock
 	TopUpSetsExpiry    bool // a top-up also sets the time to live of an existing key with the client's value
