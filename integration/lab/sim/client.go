@@ -39,12 +39,14 @@ type client struct {
 	killed      bool
 	notifiedAt  time.Duration // when the client last received a notification
 	lastRound   time.Duration // when a goroutine of the client last began a round
+	repetitions map[markedRound]*repetition
 
 	closedAt [3]time.Duration // when the Locker of each epoch was closed, or never
 }
 
 func newClient(w *world, id int) *client {
 	c := &client{world: w, id: id, name: clientName(id), spec: &w.s.clients[id]}
+	c.repetitions = make(map[markedRound]*repetition)
 	c.clock = newClock(c.spec.rate)
 	c.closedAt = [3]time.Duration{never, never, never}
 	if f := w.s.clockChange(id); f != nil && f.kind == suspend {
@@ -356,6 +358,7 @@ func (m *mutex) withTimeout(d time.Duration) (context.Context, context.CancelFun
 // lock acquires the lock of m. It returns the value of the lock, and whether the client has acquired it.
 func (c *client) lock(ctx context.Context, m *mutex, cy *cycle) (string, bool) {
 	start := c.beginCall("Lock", cy.key())
+	m.beginLock(ctx, cy.tryLock)
 	var err error
 	if cy.tryLock {
 		err = m.TryLock(ctx)
@@ -374,6 +377,7 @@ func (c *client) lock(ctx context.Context, m *mutex, cy *cycle) (string, bool) {
 // value that the worker must use from now on, or false if acquiring the lock failed.
 func (c *client) reacquire(ctx context.Context, m *mutex, value string, lost error) (string, bool) {
 	start := c.beginCall("Extend acquires the lock again", mixString(uint64(history.Lock), c.networkKey(value)))
+	m.beginLock(ctx, true)
 	err := dropin.Of(m.Mutex).Reacquire(ctx, lost)
 	if err == lost {
 		return value, true
@@ -478,6 +482,10 @@ func (c *client) checkRecovery() {
 	err := m.TryLock(m.context())
 	if err != nil && c.spec.guard > 0 { // this request may only just have started the restart guard's waiting time
 		time.Sleep(2*c.spec.guard + 3*time.Second) // long enough even if the node's clock is wrong
+		err = m.TryLock(m.context())
+	}
+	if pause := c.recoveryPause(); err != nil && pause > 0 {
+		time.Sleep(pause)
 		err = m.TryLock(m.context())
 	}
 	if err != nil {

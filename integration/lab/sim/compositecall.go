@@ -71,6 +71,7 @@ func (c *client) runCompositeCycle(worker int, cy *cycle) {
 		k.given = w.takeValue(cy.key())
 	}
 	k.start = c.beginCall(k.String(), cy.key())
+	k.state.beginLock(ctx, false)
 	err := k.call(ctx)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -142,6 +143,11 @@ func (k *compositeCall) option(made *redlatch.Mutex) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	k.mutexes[lock] = m
+	m.patientUntil = k.state.patientUntil
+	if cy.plan.maxWait > 0 {
+		end := min(m.patientUntil.latest, k.start+cy.plan.maxWait)
+		m.patientUntil = patientUntil{end, end + slack}
+	}
 	if cy.plan.reads {
 		k.makeReader(m)
 	}

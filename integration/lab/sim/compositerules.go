@@ -30,6 +30,9 @@ func (j *judge) compositeLockAcquired(k *compositeCall, m *mutex, permit int, fe
 	}
 	l := heldLock{m, m.lock + permitLock(permit), m.Value()}
 	k.locks, j.compositeValues[l.value] = append(k.locks, l), k
+	if k.given == "" {
+		j.lockAcquired(m, l.value, k.began)
+	}
 	if (fence != 0) != k.client.spec.fenced || fence != m.Fence() {
 		j.report(ruleFence, "%v acquired %s with an unexpected fencing token: %d", k, l.value, fence)
 	}

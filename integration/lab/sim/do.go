@@ -44,11 +44,28 @@ func (c *client) runFunctionCycle(worker int, cy *cycle) {
 	}
 	defer cancel()
 	start := c.beginCall(cy.method.String(), cy.key())
+	latest().beginLock(ctx, false)
 	var f *function
-	fn := func(fnCtx context.Context) error {
-		if f != nil {
+	delayed := false // the latest attempt of Lead has had a delay, but no function
+	nextAttempt := func() {
+		switch {
+		case f != nil:
 			start = c.checkLeadsAgain(f, latest())
+		case delayed:
+			start = c.attemptStart(latest())
 		}
+		f, delayed = nil, false
+	}
+	beginDelay := func() {
+		nextAttempt()
+		c.beginDelay(ctx, latest(), start)
+		delayed = true
+	}
+	fn := func(fnCtx context.Context) error {
+		if latest().delay == nil {
+			nextAttempt()
+		}
+		delayed = false
 		if f = c.startFunction(ctx, fnCtx, latest(), cy.method, start); f == nil {
 			return nil
 		}
@@ -71,13 +88,16 @@ func (c *client) runFunctionCycle(worker int, cy *cycle) {
 			fn(held.Context())
 			return held.Release()
 		case byLead:
-			return locker.Lead(ctx, name, fn, option)
+			return locker.Lead(ctx, name, fn, option, c.onDelay(beginDelay))
 		}
 		return locker.Do(ctx, name, fn, option)
 	})
 	// Handle the case that Lead lost the lock and then failed to acquire it again.
 	if f != nil && cy.method == byLead && notAcquired(err) && !c.isKilled() && c.world.judge.lockLost(f) {
-		start, f = c.checkLeadsAgain(f, latest()), nil
+		nextAttempt()
+	}
+	if delayed && latest().delay == nil {
+		nextAttempt()
 	}
 	c.finishFunctionCycle(ctx, latest(), cy, f, start, err, panicked)
 }
@@ -98,10 +118,22 @@ func (c *client) checkLeadsAgain(f *function, next *mutex) time.Duration {
 	}
 	f.try.unlocked, f.try.ended = true, min(f.try.ended, f.returned)
 	w.judge.resultLost(history.Call{Client: c.name, Name: lockNames[f.mutex.lock], Value: f.try.value, Op: history.Unlock, Start: f.returned, End: w.now()})
-	if next.firstTry == 0 { // the new Mutex has not tried to acquire the lock yet
-		return w.now()
+	return next.waitsSince()
+}
+
+// attemptStart is like [mutex.waitsSince], for callers that do not hold the world's mu.
+func (c *client) attemptStart(m *mutex) time.Duration {
+	c.world.mu.Lock()
+	defer c.world.mu.Unlock()
+	return m.waitsSince()
+}
+
+// waitsSince returns when Lead began to wait for the lock with m.
+func (m *mutex) waitsSince() time.Duration {
+	if m.firstTry == 0 { // the Mutex has not tried to acquire the lock yet
+		return m.client.world.now()
 	}
-	return next.firstTry
+	return m.firstTry
 }
 
 // catchPanic calls f. It returns the error of f, or the value of a panic in f.
@@ -117,7 +149,11 @@ func (c *client) startFunction(ctx, fnCtx context.Context, m *mutex, method meth
 	if redlatch.FromContext(fnCtx) != m.Mutex {
 		c.world.judge.lockAndReport(ruleResult, "the function's context belongs to another Mutex")
 	}
-	if !c.finish(ctx, m, history.Call{Value: value, Op: history.Lock, OK: true, Start: start}, nil) {
+	if m.delay != nil {
+		if !c.endDelay(m) {
+			return nil
+		}
+	} else if !c.finish(ctx, m, history.Call{Value: value, Op: history.Lock, OK: true, Start: start}, nil) {
 		return nil
 	}
 	w := c.world
@@ -270,8 +306,10 @@ func (c *client) finishFunctionCycle(ctx context.Context, m *mutex, cy *cycle, f
 			w.judge.lockAndReport(ruleResult, "Do returned nil without running the function")
 			return
 		}
-		c.finish(ctx, m, history.Call{Op: history.Lock, Start: start}, err)
-		late := c.spec.hookPause > 0 && errors.Is(err, redlatch.ErrLost) // the lock had expired when the hook returned
+		if m.delay == nil {
+			c.finish(ctx, m, history.Call{Op: history.Lock, Start: start}, err)
+		}
+		late := (c.spec.hookPause > 0 || m.delay != nil) && errors.Is(err, redlatch.ErrLost) // the lock was lost before the function
 		if !late && !notAcquired(err) {
 			w.judge.lockAndReport(ruleResult, "Do did not acquire the lock, and returned an unexpected error: %v", err)
 		}

@@ -83,11 +83,14 @@ func (s *scenario) splitVoteTime() time.Duration {
 }
 
 // longestFree returns the longest period during a call in which the lock was free on a quorum of the given nodes. Keys
-// that the call itself has set do not count.
+// that the call itself has set do not count. A node that may pause the call is not free.
 func (j *judge) longestFree(m *mutex, call history.Call, among quorum.Set) (since, until time.Duration) {
 	from, to := call.Start, call.End
 	var edges []edge
 	for i, s := range j.world.servers {
+		for _, p := range m.client.links[i].possiblePauses(m.patientUntil) {
+			edges = append(edges, edge{p.from, i, true}, edge{p.to, i, false})
+		}
 		for k, p := range s.past {
 			key := p.keys[m.lock]
 			if t := j.tries[key.value]; key.value == "" || t != nil && t.mutex == m && t.started >= call.Start && (t.until == 0 || t.value == call.Value) {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -16,7 +17,8 @@ type incarnation struct {
 
 	guardedSince time.Duration // when the restart guard first recorded this incarnation, or never
 
-	scripts scriptSet
+	identity *identity
+	scripts  scriptSet
 }
 
 // helperKeys are the keys that a server stores in addition to the keys of the locks.
@@ -43,7 +45,9 @@ type guardRecord struct {
 // firstStart initializes a server at the beginning of a scenario. If spec.guardAge is set, the server starts with a
 // restart guard record of that age. If spec.fenceAge is set, it starts with fencing token counters of that age.
 func (s *server) firstStart() {
-	s.incarnation = incarnation{runID: "run 0", replID: "id 0", secondOffset: -1, guardedSince: never}
+	s.incarnation = incarnation{runID: "run0", replID: "id0", secondOffset: -1, guardedSince: never}
+	started := -cmp.Or(s.spec.age, oldAge)
+	s.assume(s.boot(started), started)
 	if age := s.spec.guardAge; age > 0 {
 		s.incarnation.guardedSince = -age
 		s.helpers.guard = guardRecord{s.incarnation.runID, s.incarnation.replID, 0, s.milliseconds(-age)}
@@ -56,22 +60,34 @@ func (s *server) firstStart() {
 	s.saveSnapshot(0)
 }
 
-// restart gives the server new ids and clears its script cache. If the argument is true, the server reports that it
+// restart starts the server again at the time t. For continues, see replaceProcess. If loaded is true, the server has read its
+// data from an append-only file.
+func (s *server) restart(t time.Duration, continues, loaded bool) {
+	next := s.boot(t)
+	next.restarted, next.loaded, next.promotions = true, loaded, s.incarnation.identity.promotions
+	s.replaceProcess(t, next, continues)
+}
+
+// replaceProcess gives the server new ids and clears its script cache. If continues is true, the server reports that it
 // continues an earlier replication history. In Redis, a promoted replica always reports such a history, and a master
 // that restarts with its data sometimes does.
-func (s *server) restart(continues bool) {
+func (s *server) replaceProcess(t time.Duration, next identity, continues bool) {
+	previous := s.incarnation.replID
 	s.incarnation.number++
 	n := s.incarnation.number
-	s.incarnation = incarnation{runID: fmt.Sprint("run ", n), replID: fmt.Sprint("id ", n), secondOffset: -1, number: n, guardedSince: never}
+	s.incarnation = incarnation{runID: fmt.Sprint("run", n), replID: fmt.Sprint("id", n), secondOffset: -1, number: n, guardedSince: never}
 	if continues {
-		s.incarnation.secondOffset = 1
+		s.incarnation.secondOffset, next.predecessor = 1, previous
 	}
+	s.assume(next, t)
 }
 
 // promoteReplica replaces the server with a replica that has the data of the given snapshot.
 func (s *server) promoteReplica(t time.Duration, data snapshot) {
 	s.previous = s.incarnation
-	s.restart(true)
+	next := s.boot(-oldAge)
+	next.promotions = s.incarnation.identity.promotions + 1
+	s.replaceProcess(t, next, true)
 	s.loseData(t, data, true)
 }
 
@@ -80,19 +96,25 @@ func (s *server) promoteReplica(t time.Duration, data snapshot) {
 // promoted.
 func (s *server) failBack(t time.Duration, data snapshot, newBacklog bool) {
 	n := s.incarnation.number + 1
+	next := *s.previous.identity
+	next.predecessor, next.promotions = s.incarnation.replID, s.incarnation.identity.promotions+1
 	s.incarnation = s.previous
-	s.incarnation.number, s.incarnation.replID, s.incarnation.secondOffset, s.incarnation.guardedSince = n, fmt.Sprint("id ", n), 1, never
+	s.incarnation.number, s.incarnation.replID, s.incarnation.secondOffset, s.incarnation.guardedSince = n, fmt.Sprint("id", n), 1, never
 	s.incarnation.masterChanges += 2
+	s.assume(next, t)
 	if newBacklog {
-		s.changeReplID()
+		s.changeReplID(t)
 	}
 	s.loseData(t, data, true)
 }
 
 // changeReplID gives the server another replication id, as if it had created or freed a replication backlog.
-func (s *server) changeReplID() {
+func (s *server) changeReplID(t time.Duration) {
 	s.incarnation.number++
-	s.incarnation.replID, s.incarnation.secondOffset = fmt.Sprint("id ", s.incarnation.number), -1
+	s.incarnation.replID, s.incarnation.secondOffset = fmt.Sprint("id", s.incarnation.number), -1
+	next := *s.incarnation.identity
+	next.predecessor = ""
+	s.assume(next, t)
 }
 
 // grantsFrom returns the time by which a restart guard of the given duration must have stopped refusing locks on the

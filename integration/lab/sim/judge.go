@@ -33,6 +33,8 @@ type judge struct {
 	compositeValues map[string]*compositeCall // the latest call that has generated a value or taken it over
 	readers         map[string]*compositeCall // by the owner in their values
 
+	acquisitions map[string]*acquisition // by value
+
 	holders    map[holder]*holderRecord
 	detached   map[string]bool // the values that a release has given to a successor
 	retentions []retention
@@ -124,8 +126,9 @@ func newJudge(w *world) *judge {
 	return &judge{
 		world: w, tries: make(map[string]*try), killedAt: make(map[string]time.Duration),
 		compositeValues: make(map[string]*compositeCall), readers: make(map[string]*compositeCall),
-		detached: make(map[string]bool),
-		holders:  make(map[holder]*holderRecord),
+		acquisitions: make(map[string]*acquisition),
+		detached:     make(map[string]bool),
+		holders:      make(map[holder]*holderRecord),
 	}
 }
 
@@ -304,6 +307,7 @@ func (j *judge) callReturned(ctx context.Context, m *mutex, call history.Call) {
 	j.checkDuration(ctx, m, call)
 	if call.Op == history.Lock && !call.OK {
 		j.checkOver(m, call)
+		j.checkKeptTries(ctx, m, call)
 	}
 	if !m.isClosed() {
 		j.checkIdle(m, call)
@@ -324,6 +328,7 @@ func (j *judge) callReturned(ctx context.Context, m *mutex, call history.Call) {
 			j.granted++
 			t.until = call.Until
 			j.checkLockValidity(t, call)
+			j.lockAcquired(m, call.Value, call.End)
 			j.recordFence(m, call, t.lastRound().start)
 		} else {
 			j.tryFailed(t, call.End)

@@ -24,10 +24,12 @@ type link struct {
 	detours       int    // how many of them are probes or copies of an unanswered request
 	subscriptions uint64 // the number of subscriptions and test notifications so far
 	awaited       []*awaitedRequest
+	sightings     []sighting // in the order of their arrival
 
 	dead          int           // how many idle connections are dead
 	everDead      int           // how many idle connections have died so far
 	lastSwallowed time.Duration // when a request last took a dead connection
+	lastEnded     time.Duration // when a request last ended
 	lastReleased  time.Duration // when the node last answered a release; 0 if it never has
 	gaveUp        time.Duration // when a request last failed after more than the node timeout; 0 if none has
 	slowest       time.Duration // the longest time that the node has taken to answer a request
@@ -54,7 +56,7 @@ func (l *link) Bounded() bool { return l.client.spec.driver == bounded }
 // Ask implements [pool.Pool].
 func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	w, c := l.world, l.client
-	round := c.roundOf(req)
+	round := l.roundOf(req)
 	if c.spec.withoutQueues {
 		req.Wait, req.Again, req.HandOver, req.Permits = false, false, false, nil
 		req.Pass = nil
@@ -84,6 +86,7 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	l.countRequest(req, -1)
 	awaitedDone(err)
 	now := w.now()
+	l.lastEnded = now
 	if err == nil {
 		l.slowest = max(l.slowest, now-asked)
 		if req.Op == pool.Release {
@@ -95,6 +98,7 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	if request.last != nil && request.last.byReplica {
 		w.judge.checkReplicaAnswer(l, req, a, err)
 	}
+	l.recordSighting(request, a, asked, now)
 	w.judge.requestDone(l, req, round, asked, now, a, err)
 	if w.log != nil {
 		w.logEvent(now, c.name, "%s %s ← %d: %s", requestText(req), req.Value, l.node, answerText(a, err))
@@ -178,6 +182,9 @@ func answerText(a pool.Answer, err error) string {
 	if err != nil {
 		return err.Error()
 	}
+	if a.State == 0 && a.Server != "" {
+		return "only looked at " + a.Server
+	}
 	return a.State.String()
 }
 
@@ -252,6 +259,7 @@ func (l *link) send(ctx context.Context, timeout time.Duration, args []any, issu
 	m := &message{key: l.messageKey(ctx), client: c, node: l.node, args: args, timeout: timeout, reply: make(chan result, 1), ignoresTimeout: c.spec.driver == ignoresTimeouts}
 	if r, ok := ctx.Value(requestContextKey{}).(*requestContext); ok {
 		r.last = m
+		r.messages = append(r.messages, m)
 		m.acquires, m.issued = r.acquires, issued
 	}
 	switch {

@@ -435,7 +435,7 @@ func (s *modelReplay) restartWithoutData(e model.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := s.servers[e.Node]
-	n.restart(false)
+	n.restart(s.now(), false, false)
 	n.loseData(s.now(), snapshot{}, true)
 	if s.ClocksDiffer {
 		n.offset -= time.Minute

@@ -73,7 +73,7 @@ func (j *judge) freeFor(t *try, call history.Call) (nodes quorum.Set, split bool
 	for i, s := range j.world.servers {
 		if !s.wasFree(t.mutex.lock, t.value, call.Start, call.End) {
 			split = true
-		} else if s.grantsFrom(t.mutex.client.spec.guard) <= call.Start {
+		} else if s.grantsFrom(t.mutex.client.spec.guard) <= call.Start && !t.mutex.mayPause(i, call.Start, call.End) {
 			nodes = nodes.With(i)
 		}
 	}

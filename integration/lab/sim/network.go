@@ -25,6 +25,9 @@ type message struct {
 	acquires string        // the value, if the command belongs to an acquire
 	issued   time.Duration // when the driver has received the command
 
+	servedBy *identity // nil until a server has run the command
+	servedAt time.Duration
+
 	stage       stage
 	connectedAt time.Duration // when the message reached the stage "connected"
 }
@@ -151,8 +154,10 @@ func (w *world) serve(m *message, now time.Duration) {
 	reply, err := s.do(now, m.args)
 	for i := earlier; i < len(s.changes); i++ {
 		s.changes[i].acquired = s.changes[i].value == m.acquires
+		s.changes[i].by = s.incarnation.identity
 	}
 	m.byReplica = s.replica
+	m.servedBy, m.servedAt = s.incarnation.identity, now
 	if w.log != nil && s != w.servers[m.node] {
 		w.logEvent(now, nodeName(m.node), "old master: %s: %s", m, result{reply, err})
 	} else if w.log != nil {

@@ -111,7 +111,7 @@ func (j *judge) extraTime(m *mutex, call history.Call) time.Duration {
 	if c.spec.oneValue && c.spec.tries > 1 {
 		reaching += time.Duration(times) * oneValuePatience
 	}
-	if m.rule().won(j.healthy(c, call.Start, call.End)) {
+	if m.rule().won(j.voting(m, call.Start, call.End)) {
 		reaching = 0
 		if times = 0; c.spec.fenced { // the nodes that have granted the lock must also confirm the fencing token
 			times = won
@@ -125,7 +125,7 @@ func (j *judge) extraTime(m *mutex, call history.Call) time.Duration {
 // for its answers, and then for the release of its keys.
 func (j *judge) timeBetweenTries(m *mutex, call history.Call) time.Duration {
 	c := m.client
-	if call.Op != history.Lock || m.direct() || m.rule().won(j.healthy(c, call.Start, call.End)) {
+	if call.Op != history.Lock || m.direct() || m.rule().won(j.voting(m, call.Start, call.End)) {
 		return 0
 	}
 	rounds := 0
@@ -136,6 +136,16 @@ func (j *judge) timeBetweenTries(m *mutex, call history.Call) time.Duration {
 	}
 	further := min(max(rounds-c.spec.tries, 0), c.spec.tries-1)
 	return time.Duration(further) * 2 * c.world.s.nodeTimeout(c.id)
+}
+
+// timeInPauses returns by how much the pauses of servers may have prolonged a Lock. The call notices the end of a pause with its
+// next try.
+func (j *judge) timeInPauses(m *mutex, call history.Call) time.Duration {
+	paused := m.pausedTime(period{call.Start, call.End})
+	if call.Op != history.Lock || paused == 0 {
+		return 0
+	}
+	return paused + pausedTryGap + 2*j.world.s.nodeTimeout(m.client.id)
 }
 
 // reachingTime returns by how much the later tries of a Lock may exceed their node timeouts in all. If a node has answered

@@ -45,6 +45,8 @@ type requestContext struct {
 	n    uint64   // the number of messages so far
 	last *message // the latest message, or nil
 
+	messages []*message
+
 	acquires string // the value, if the request is an acquire
 }
 

@@ -160,6 +160,15 @@ func (s *scenario) describe(out io.Writer) {
 		if s.extras {
 			fmt.Fprintf(out, ", clock time %v, age of the restart guard's record %v, age of the latest fencing tokens %v", n.clock, n.guardAge, n.fenceAge)
 		}
+		if n.age > 0 {
+			fmt.Fprintf(out, ", running for %v", n.age)
+		}
+		if n.appendOnly {
+			fmt.Fprint(out, ", append-only file")
+		}
+		if n.disclosure == tellsNothing {
+			fmt.Fprint(out, ", no identity")
+		}
 		if n.refusesPermits {
 			fmt.Fprint(out, ", no wait queue for permits")
 		}
@@ -179,6 +188,7 @@ func (s *scenario) describe(out io.Writer) {
 			{c.timeout > 0, "the timeout is a hard limit"}, {c.setNX, "SetNXOnExtend"},
 			{c.shared, "goroutines share a Mutex"}, {c.shuffle, "shuffled nodes"},
 			{c.withoutQueues, "without wait queues"}, {c.noWait, "WithNoWait"},
+			{c.unguarded, "WithRestartGuard(0)"}, {c.guard > 0, "restart guard"},
 			{c.dropIn, "the drop-in"}, {c.oneValue, "the drop-in's WithGenValueFunc"}} {
 			if option.enabled {
 				fmt.Fprint(out, ", ", option.name)

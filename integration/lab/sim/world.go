@@ -135,7 +135,7 @@ func (w *world) beginFault(f *fault, now time.Duration) {
 	case plannedFailover, demotedMaster:
 		w.failOver(f, now)
 	case newReplID:
-		w.servers[f.node].changeReplID()
+		w.servers[f.node].changeReplID(now)
 		w.countFault(newReplID)
 	case loseFences:
 		w.servers[f.node].helpers.fences = [numLocks]counter{}
@@ -234,7 +234,8 @@ func (w *world) restartNode(f *fault, now time.Duration) {
 		s.promoteReplica(now, s.snapshotAt(f.at-f.extent))
 		return
 	}
-	s.restart(f.kind != restartEmpty && uniform(w.s.seed, uint64(f.part)) < 0.5)
+	hasData := f.kind != restartEmpty
+	s.restart(now, hasData && uniform(w.s.seed, uint64(f.part)) < 0.5, hasData && s.spec.appendOnly)
 	switch f.kind {
 	case restartEmpty:
 		s.loseData(now, snapshot{}, true)

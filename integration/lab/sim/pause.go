@@ -1,0 +1,251 @@
+package sim
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// This file tells the judge when a node has no vote under default settings. The judge knows which identities each client has
+// been told, but not always whether the client was still listening. So it has two bounds: a pause that is certain, for the rules
+// of exclusion, and a pause that is possible, for the rules of liveness.
+
+// The judge does not trust the constants of the lock.
+const (
+	maxPause     = 30 * time.Second
+	overlap      = time.Second             // how much longer the pause after a failover is
+	youngDelay   = time.Second             // how long Lead delays its work on a young server
+	coarseness   = 1100 * time.Millisecond // how much younger a server can seem to be, even with a slow clock
+	pausedTryGap = 250 * time.Millisecond  // the time between the tries of a paused call
+)
+
+// A sighting is an answer in which a server has told a client who it is.
+type sighting struct {
+	*identity
+	asked, served, at time.Duration
+	heard             bool // the client was certainly still waiting for the answer
+}
+
+// A period is the time from one moment up to another.
+type period struct{ from, to time.Duration }
+
+// overlapWith returns the length of the time that belongs to both periods.
+func (p period) overlapWith(other period) time.Duration {
+	return max(0, min(p.to, other.to)-max(p.from, other.from))
+}
+
+// patientUntil bounds the time until which a call can wait. The bounds differ if the judge cannot tell which of two goroutines
+// makes the call. They are 0 for a single try.
+type patientUntil struct{ earliest, latest time.Duration }
+
+// beginLock records until when the worker's next call for the lock can wait. The caller must not hold the world's mu.
+func (s *workerState) beginLock(ctx context.Context, singleTry bool) {
+	c := s.client
+	end := never
+	if deadline, ok := ctx.Deadline(); ok {
+		end = deadline.Sub(c.world.start)
+	}
+	c.world.mu.Lock()
+	defer c.world.mu.Unlock()
+	switch {
+	case c.spec.tries == 1 || c.spec.noWait:
+		s.patientUntil = patientUntil{}
+	case c.spec.shared:
+		s.patientUntil = patientUntil{0, never}
+	case singleTry:
+		s.patientUntil = patientUntil{}
+	default:
+		s.patientUntil = patientUntil{end, end}
+	}
+}
+
+// defaultPause returns the duration of the client's pause after a restart, or 0 if it has another protection or none.
+func (c *clientSpec) defaultPause() time.Duration {
+	if c.guard > 0 || c.unguarded {
+		return 0
+	}
+	return min(c.expiry, maxPause)
+}
+
+// recordSighting records the answer a to the request r, if the server has told who it is.
+func (l *link) recordSighting(r *requestContext, a pool.Answer, asked, now time.Duration) {
+	i := slices.IndexFunc(r.messages, func(m *message) bool { return m.servedBy != nil && m.servedBy.id == a.Server })
+	if i < 0 {
+		return
+	}
+	m := r.messages[i]
+	heard := r.Err() == nil && now-asked < l.world.s.nodeTimeout(l.client.id)-slack
+	l.sightings = append(l.sightings, sighting{m.servedBy, asked, m.servedAt, now, heard})
+}
+
+// meetings returns the sightings that may be the first one that the client has heard, among those that match. The last result
+// is false if the client may have heard none of them.
+func (l *link) meetings(matches func(*identity) bool) (candidates []sighting, certain bool) {
+	for _, s := range l.sightings {
+		if matches(s.identity) {
+			if candidates = append(candidates, s); s.heard {
+				return candidates, true
+			}
+		}
+	}
+	return candidates, false
+}
+
+func (who *identity) is(other *identity) bool      { return who == other }
+func (who *identity) sameRun(other *identity) bool { return who.run == other.run }
+
+// hasTrueClock reports whether the uptime of the node is right, apart from the drift.
+func (l *link) hasTrueClock() bool {
+	return !l.world.s.nodes[l.node].wrongRate && !l.world.s.hadFault(serverClock, l.node, never)
+}
+
+// witnessedRestart reports whether the client must take the server with the given identity for one that has restarted and may
+// have lost locks: it has heard an earlier process first, and has seen no other process running beside this one.
+func (l *link) witnessedRestart(who *identity) bool {
+	met, _ := l.meetings(who.sameRun)
+	if !who.restarted || who.loaded || len(met) == 0 || !l.hasTrueClock() {
+		return false
+	}
+	witnessed := false
+	for _, s := range l.sightings {
+		if !s.sameRun(who) && s.served > who.started && s.at <= met[len(met)-1].at {
+			return false
+		}
+		witnessed = witnessed || s.heard && s.at < met[0].at
+	}
+	return witnessed
+}
+
+// failoverPause returns the time until which a call must pause on the server with the given identity, because that server has
+// succeeded a master that the client has just used. The call has asked that server at the time t. The result is 0 if the call
+// need not pause.
+func (l *link) failoverPause(who *identity, until patientUntil, t time.Duration) time.Duration {
+	met, certain := l.meetings(who.is)
+	if !certain || who.restarted {
+		return 0
+	}
+	length, first, last := overlap+l.client.spec.defaultPause(), met[0].at, met[len(met)-1].at
+	justUsed := slices.ContainsFunc(l.sightings, func(s sighting) bool {
+		return s.heard && s.id == who.predecessor && s.at < first && last-s.asked < length-slack
+	})
+	if left := last + length - t; !justUsed || 2*left+slack > until.earliest-t {
+		return 0
+	}
+	return first + length
+}
+
+// certainPause returns the time until which the server with the given identity has no vote for a call that has asked it at the
+// time t. The result is 0 if there need not be a pause.
+func (l *link) certainPause(who *identity, until patientUntil, t time.Duration) time.Duration {
+	spec := l.client.spec
+	switch {
+	case spec.defaultPause() == 0:
+		return 0
+	case l.witnessedRestart(who): // the server's clock may be fast
+		return who.started + time.Duration(float64(spec.defaultPause())*(1-spec.drift/2))
+	}
+	return l.failoverPause(who, until, t)
+}
+
+// possiblePauses returns the periods in which the node may have no vote for a call.
+func (l *link) possiblePauses(until patientUntil) (pauses []period) {
+	if l.client.spec.defaultPause() == 0 {
+		return nil
+	}
+	var known []*identity
+	for _, s := range l.sightings {
+		if !slices.Contains(known, s.identity) {
+			known = append(known, s.identity)
+		}
+	}
+	if len(known) < 2 {
+		return nil
+	}
+	for _, who := range known {
+		pauses = append(pauses, l.possibleRestartPause(who), l.possibleFailoverPause(who, until))
+	}
+	return slices.DeleteFunc(pauses, func(p period) bool { return p.to <= p.from })
+}
+
+// possibleRestartPause returns the period in which the start of the given server may pause all calls.
+func (l *link) possibleRestartPause(who *identity) period {
+	met, _ := l.meetings(who.sameRun)
+	last := met[len(met)-1]
+	sawOther := slices.ContainsFunc(l.sightings, func(s sighting) bool { return !s.sameRun(who) && s.at <= last.at })
+	if who.loaded || !sawOther {
+		return period{}
+	}
+	var started time.Duration // as the client may reckon it
+	for _, s := range met {
+		reckoned := s.at
+		if l.hasTrueClock() {
+			slowness := time.Duration(float64(s.served-who.started) * l.client.spec.drift / 2)
+			reckoned = min(s.at, who.started+coarseness+slowness+s.at-s.served)
+		}
+		started = max(started, reckoned)
+	}
+	return period{max(who.started, 0), started + l.client.spec.defaultPause() + slack}
+}
+
+// possibleFailoverPause returns the period in which the client's change to the given server may pause a call.
+func (l *link) possibleFailoverPause(who *identity, until patientUntil) period {
+	met, _ := l.meetings(who.is)
+	length, first, last := overlap+l.client.spec.defaultPause(), met[0], met[len(met)-1]
+	justUsed := slices.ContainsFunc(l.sightings, func(s sighting) bool {
+		seemsParallel := !l.hasTrueClock() && !s.sameRun(who) // a wrong uptime can reach back before the restart
+		return (s.promotions != who.promotions || seemsParallel) && s.at <= last.at && first.asked-s.at < length
+	})
+	if !justUsed {
+		return period{}
+	}
+	earliestEnd := first.asked + length
+	patientFrom := earliestEnd - (until.latest - earliestEnd) // from then on, the rest of the pause is half of the call's time
+	return period{max(first.asked, patientFrom-slack), last.at + length + slack}
+}
+
+// mayPause reports whether the node may have no vote for the call of m at some time in the given period.
+func (m *mutex) mayPause(node int, from, to time.Duration) bool {
+	return slices.ContainsFunc(m.client.links[node].possiblePauses(m.patientUntil), func(p period) bool {
+		return p.from <= to && from <= p.to
+	})
+}
+
+// voting returns the healthy nodes that cannot have paused the call of m in the given period.
+func (j *judge) voting(m *mutex, from, to time.Duration) quorum.Set {
+	var nodes quorum.Set
+	for _, i := range j.healthy(m.client, from, to).Nodes() {
+		if !m.mayPause(i, from, to) {
+			nodes = nodes.With(i)
+		}
+	}
+	return nodes
+}
+
+// pausedTime returns for how long the call of m may have outwaited pauses in the given period.
+func (m *mutex) pausedTime(during period) (sum time.Duration) {
+	if m.patientUntil.latest == 0 {
+		return 0
+	}
+	for _, l := range m.client.links {
+		for _, p := range l.possiblePauses(m.patientUntil) {
+			sum += p.overlapWith(during)
+		}
+	}
+	return sum
+}
+
+// recoveryPause returns how long a node may still refuse a single try of the client. Only a wrong clock lets a restart seem
+// recent for so long. The caller must not hold the world's mu.
+func (c *client) recoveryPause() (left time.Duration) {
+	c.world.mu.Lock()
+	defer c.world.mu.Unlock()
+	for _, l := range c.links {
+		for _, p := range l.possiblePauses(patientUntil{}) {
+			left = max(left, p.to-c.world.now())
+		}
+	}
+	return left
+}

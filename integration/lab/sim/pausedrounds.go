@@ -1,0 +1,67 @@
+package sim
+
+import (
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// A call with one value has no retry delays during a pause, so [mutex.markRound] cannot tell its rounds apart. The judge numbers
+// the rounds that share a mark by their order on each link.
+
+// A markedRound identifies the rounds of one value that have the same mark.
+type markedRound struct {
+	value string
+	mark  time.Duration
+}
+
+// A repetition is the latest of the rounds that share a mark.
+type repetition struct {
+	number          int
+	start           time.Duration
+	asked, released quorum.Set // the nodes that have received its acquire, and those that have then received a release
+}
+
+// roundOf returns the identifier (round.key) of the round that req belongs to. The caller must not hold the world's mu.
+func (l *link) roundOf(req pool.Request) time.Duration {
+	c, w := l.client, l.world
+	key := c.roundOf(req)
+	if !c.spec.oneValue {
+		return key
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if req.Op == pool.Release {
+		for of, r := range c.repetitions {
+			if of.value == req.Value && r.asked.Has(l.node) {
+				r.released = r.released.With(l.node)
+			}
+		}
+	}
+	if req.Op != pool.Acquire || req.Wait {
+		return key
+	}
+	now, of := w.now(), markedRound{req.Value, key}
+	r := c.repetitions[of]
+	switch {
+	case r == nil:
+		r = &repetition{start: now}
+		c.repetitions[of] = r
+	case !c.mayHavePaused():
+	case r.released.Has(l.node), now > r.start && now > l.lastEnded && req.FirstSent.IsZero(): // a lane sends when a request ends
+		*r = repetition{number: r.number + 1, start: now}
+	}
+	r.asked = r.asked.With(l.node)
+	return key + time.Duration(r.number)
+}
+
+// mayHavePaused reports whether any node may have paused a call of the client so far.
+func (c *client) mayHavePaused() bool {
+	for _, l := range c.links {
+		if len(l.possiblePauses(patientUntil{0, never})) > 0 {
+			return true
+		}
+	}
+	return false
+}
