@@ -56,6 +56,10 @@ func (l *link) Bounded() bool { return l.client.spec.driver == bounded }
 // Ask implements [pool.Pool].
 func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	w, c := l.world, l.client
+	issued := w.now() // before any pause of the client
+	if !req.FirstSent.IsZero() {
+		issued = req.FirstSent.Sub(w.start)
+	}
 	round := l.roundOf(req)
 	if c.spec.withoutQueues {
 		req.Wait, req.Again, req.HandOver, req.Permits = false, false, false, nil
@@ -98,7 +102,7 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	if request.last != nil && request.last.byReplica {
 		w.judge.checkReplicaAnswer(l, req, a, err)
 	}
-	l.recordSighting(request, a, asked, now)
+	l.recordSighting(request, a, issued, now)
 	w.judge.requestDone(l, req, round, asked, now, a, err)
 	if w.log != nil {
 		w.logEvent(now, c.name, "%s %s ← %d: %s", requestText(req), req.Value, l.node, answerText(a, err))

@@ -4,7 +4,7 @@ import "slices"
 
 // needsCompositeCalls reports whether the limit of m counts the seeds with composite calls, instead of the ordinary seeds.
 func (m *mutant) needsCompositeCalls() bool {
-	return slices.ContainsFunc(compositeMutants, func(other mutant) bool { return other.name == m.name })
+	return slices.ContainsFunc(slices.Concat(compositeMutants, groupPauseMutants), func(other mutant) bool { return other.name == m.name })
 }
 
 // compositeMutants contains bugs in permits, in calls for several names, and in the hand-over of a lock.
