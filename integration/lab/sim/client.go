@@ -60,7 +60,7 @@ func newClient(w *world, id int) *client {
 		c.pausesAtRandom = c.pausesAtRandom || f.kind == pauseAtRandom && f.client == id
 	}
 	for i := range w.s.nodes {
-		l := &link{world: w, client: c, node: i, sentRequests: make(map[requestKind]uint64)}
+		l := &link{world: w, client: c, node: i, sentRequests: make(map[requestKind]uint64), onlyLooked: make(map[string]time.Duration)}
 		if c.spec.poolSize > 0 {
 			l.connections = newConnectionPool(c.spec.poolSize)
 		}

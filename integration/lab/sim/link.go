@@ -24,7 +24,8 @@ type link struct {
 	detours       int    // how many of them are probes or copies of an unanswered request
 	subscriptions uint64 // the number of subscriptions and test notifications so far
 	awaited       []*awaitedRequest
-	sightings     []sighting // in the order of their arrival
+	sightings     []sighting               // in the order of their arrival
+	onlyLooked    map[string]time.Duration // by value: the latest round in which the server has not run the acquire
 
 	dead          int           // how many idle connections are dead
 	everDead      int           // how many idle connections have died so far
@@ -91,6 +92,9 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	awaitedDone(err)
 	now := w.now()
 	l.lastEnded = now
+	if a.State == 0 && a.Server != "" {
+		l.onlyLooked[req.Value] = round
+	}
 	if err == nil {
 		l.slowest = max(l.slowest, now-asked)
 		if req.Op == pool.Release {

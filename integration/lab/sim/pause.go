@@ -178,7 +178,7 @@ func (l *link) possibleRestartPause(who *identity) period {
 	if who.loaded || !sawOther {
 		return period{}
 	}
-	var started time.Duration // as the client may reckon it
+	started := who.started // as the client may reckon it
 	for _, s := range met {
 		reckoned := s.at
 		if l.hasTrueClock() {

@@ -42,6 +42,9 @@ func (l *link) roundOf(req pool.Request) time.Duration {
 	if req.Op != pool.Acquire || req.Wait {
 		return key
 	}
+	if earlier, ok := l.onlyLooked[req.Value]; ok && req.Look == pool.AnyServer {
+		return earlier // the client repeats its acquire on a server that it has just met
+	}
 	now, of := w.now(), markedRound{req.Value, key}
 	r := c.repetitions[of]
 	switch {

@@ -89,7 +89,7 @@ func (j *judge) checkKeptTries(ctx context.Context, m *mutex, call history.Call)
 	if j.healthy(c, call.Start, call.End).Len() < len(c.links) {
 		return
 	}
-	var voting quorum.Set
+	var voting, untaken quorum.Set
 	resumes := never
 	for i, l := range c.links {
 		who := j.world.servers[i].incarnation.identity
@@ -99,9 +99,12 @@ func (j *judge) checkKeptTries(ctx context.Context, m *mutex, call history.Call)
 		} else {
 			resumes = min(resumes, end)
 		}
+		if !voting.Has(i) || j.world.servers[i].wasFree(m.lock, "", call.Start, call.End) {
+			untaken = untaken.With(i)
+		}
 	}
-	if m.rule().won(voting) {
-		return
+	if m.rule().won(voting) || !m.rule().won(untaken) {
+		return // the other nodes decide the tries, which therefore count
 	}
 	left := time.Duration(min(c.spec.tries, manyTries) - 2) // the first try has met the pause, and the next one ends it
 	if due := resumes + left*c.spec.shortestDelay(); call.End+slack < due {

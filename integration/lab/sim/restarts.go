@@ -45,25 +45,26 @@ func (g *generator) addLostLock(s *scenario) {
 	case s.composite:
 		g.groupAfterLoss(s)
 	case s.unit > youth:
-		pick(g, g.rivalAfterLoss, g.newLeader, g.newLeader, g.callBesidePausedCall)(s)
+		pick(g, g.rivalAfterLoss, g.newLeader, g.newLeader, g.callBesidePausedCall, g.turnBesidePausedNode)(s)
 	default:
-		g.rivalAfterLoss(s)
+		pick(g, g.rivalAfterLoss, g.rivalAfterLoss, g.callWithoutPause, g.triesAfterPause)(s)
 	}
 	s.parts = g.parts
 }
 
-// loseLocks adds a fault of the given kind to most nodes, which loses all keys. It returns when the faults end.
-func (g *generator) loseLocks(s *scenario, kind faultKind, at time.Duration) (end time.Duration) {
-	d := g.between(s.unit/1000, s.unit/4)
-	for node := range s.nodes {
-		if node <= len(s.nodes)/2 || g.chance(0.5) {
-			s.faults = append(s.faults, fault{part: g.part(), kind: kind, node: node, at: at, d: d})
-		}
-		if last := &s.faults[len(s.faults)-1]; kind == restartOld || kind == promote {
-			last.extent = at
+// failMostNodes adds a fault of the given kind to most nodes. It returns when the faults end.
+func (g *generator) failMostNodes(s *scenario, kind faultKind, at time.Duration) (end time.Duration) {
+	f := fault{kind: kind, at: at, d: g.between(s.unit/1000, s.unit/4)}
+	if kind == restartOld || kind == promote {
+		f.extent = at // the data is that from the beginning
+	}
+	for f.node = range s.nodes {
+		if f.node <= len(s.nodes)/2 || g.chance(0.5) {
+			f.part = g.part()
+			s.faults = append(s.faults, f)
 		}
 	}
-	return at + d
+	return f.end()
 }
 
 // hold returns a cycle that holds the lock for the time work.
@@ -77,7 +78,7 @@ func (s *scenario) longWait() time.Duration { return 10 * (s.unit + overlap) }
 // rivalAfterLoss lets the second client take a turn, and ask again after the loss of the first client's lock.
 func (g *generator) rivalAfterLoss(s *scenario) {
 	holder, rival := &s.clients[0], &s.clients[1]
-	end := g.loseLocks(s, pick(g, restartEmpty, restartEmpty, restartOld, restart, promote, promote), s.unit*3/10)
+	end := g.failMostNodes(s, pick(g, restartEmpty, restartEmpty, restartOld, restart, promote, promote), s.unit*3/10)
 	holder.workers = []worker{{cycles: []cycle{g.hold(s.unit/5, s.unit, g.share(s.unit, 0.5, 1))}}}
 	again := g.hold(end+g.upTo(s.unit/2), s.longWait(), s.unit/4)
 	again.tryLock = g.chance(0.2)
@@ -91,9 +92,40 @@ func (g *generator) rivalAfterLoss(s *scenario) {
 	}
 }
 
+// callWithoutPause lets the second client take a turn, and ask again after an event that must not pause its call.
+func (g *generator) callWithoutPause(s *scenario) {
+	kind := pick(g, newReplID, promote, promote)
+	end := g.failMostNodes(s, kind, s.unit*3/10)
+	again := g.hold(end+overlap/2, s.longWait(), 0)
+	switch {
+	case kind == newReplID:
+	case g.chance(0.5):
+		again.tryLock = true
+	default: // the client is idle
+		again.thinkTime += overlap + s.unit
+	}
+	s.clients[1].workers = []worker{{cycles: []cycle{g.hold(0, s.unit, 0), again}}}
+}
+
+// triesAfterPause lets the drop-in's Lock begin during a pause. The first client is new, and keeps the lock beyond that pause.
+func (g *generator) triesAfterPause(s *scenario) {
+	end := g.failMostNodes(s, pick(g, restartEmpty, promote), s.unit*3/10)
+	holder, rival := &s.clients[0], &s.clients[1]
+	work := cycle{part: g.part(), thinkTime: end + slack, timeout: s.longWait(), method: byDo, workTime: 3 * (s.unit + overlap)}
+	holder.workers = []worker{{cycles: []cycle{work}}}
+	rival.workers = []worker{{cycles: []cycle{g.hold(0, s.unit, 0), g.hold(end+g.upTo(overlap/2), 0, 0)}}}
+	rival.dropIn, rival.tries = true, manyTries
+}
+
+// turnBesidePausedNode lets the second client hold the lock while node 0 pauses. The client must still set its key there.
+func (g *generator) turnBesidePausedNode(s *scenario) {
+	s.faults = []fault{{part: g.part(), kind: restartEmpty, at: s.unit / 10, d: s.unit / 100}}
+	s.clients[1].workers = []worker{{cycles: []cycle{g.hold(0, s.unit, 0), g.hold(s.unit/3, s.longWait(), s.unit/2)}}}
+}
+
 // newLeader lets a second leader begin just after a restart. The first one has led since long before.
 func (g *generator) newLeader(s *scenario) {
-	end := g.loseLocks(s, restartEmpty, g.share(s.unit, 0.3, 1))
+	end := g.failMostNodes(s, restartEmpty, g.share(s.unit, 0.3, 1))
 	for i, think := range []time.Duration{0, end + g.between(time.Millisecond, youth)} {
 		lead := cycle{part: g.part(), thinkTime: think, timeout: s.longWait(), method: byLead, workTime: 2 * s.unit}
 		s.clients[i].workers = []worker{{cycles: []cycle{lead}}}
@@ -102,7 +134,7 @@ func (g *generator) newLeader(s *scenario) {
 
 // callBesidePausedCall lets two goroutines of the second client ask after a failover. The later one cannot outwait the pause.
 func (g *generator) callBesidePausedCall(s *scenario) {
-	end := g.loseLocks(s, promote, s.unit/10)
+	end := g.failMostNodes(s, promote, s.unit/10)
 	other, c := &s.clients[0], &s.clients[1]
 	other.expiry, c.expiry = 3*s.unit, 3*s.unit
 	c.workers = []worker{
@@ -114,7 +146,7 @@ func (g *generator) callBesidePausedCall(s *scenario) {
 // groupAfterLoss is like rivalAfterLoss for a rival that needs two names. The first client holds only the later one, and the
 // rival already has the earlier one when the nodes fail.
 func (g *generator) groupAfterLoss(s *scenario) {
-	end := g.loseLocks(s, pick(g, restartEmpty, promote, promote), s.unit*3/10)
+	end := g.failMostNodes(s, pick(g, restartEmpty, promote, promote), s.unit*3/10)
 	call := func(think, work time.Duration, names ...int) cycle {
 		return cycle{part: g.part(), thinkTime: think, timeout: s.longWait(), method: pick(g, byDo, byHold), workTime: work, plan: compositePlan{names: names}}
 	}

@@ -9,11 +9,11 @@ const (
 var pauseMutants = []mutant{
 	{
 		"first server pauses", "a client takes its first server for one that has restarted",
-		[]edit{{restartMaster, "case witnessed || old != nil:", "case witnessed || old != nil || w.masters == nil:"}}, 2000,
+		[]edit{{restartMaster, "case witnessed || old != nil:", "case witnessed || old != nil || w.masters == nil:"}}, 5000,
 	},
 	{
 		"AOF pauses", "a server that has loaded its append-only file pauses",
-		[]edit{{restartMaster, "\tcase s.Origin.Loaded:\n", ""}}, 3000,
+		[]edit{{restartMaster, "\tcase s.Origin.Loaded:\n", ""}}, 5000,
 	},
 	{
 		"new backlog pauses", "a new replication id alone counts as a failover",
@@ -21,35 +21,35 @@ var pauseMutants = []mutant{
 	},
 	{
 		"no pause after restart", "a server that has restarted has a vote at once",
-		[]edit{{restartMaster, "\t\tm.restarted = started\n", ""}}, 2000,
+		[]edit{{restartMaster, "\t\tm.restarted = started\n", ""}}, 5000,
 	},
 	{
 		"pause from the outage", "the pause counts from the last answer of the old server",
-		[]edit{{restartMaster, "\t\tm.restarted = started\n", "\t\tif m.restarted = started; old != nil {\n\t\t\tm.restarted = old.seen\n\t\t}\n"}}, 2000,
+		[]edit{{restartMaster, "\t\tm.restarted = started\n", "\t\tif m.restarted = started; old != nil {\n\t\t\tm.restarted = old.seen\n\t\t}\n"}}, 5000,
 	},
 	{
 		"uptime taken as exact", "the pause ignores that the uptime can be a second too long",
-		[]edit{{"pool/look.go", "time.Duration(uptime-1)", "time.Duration(uptime)"}}, 2000,
+		[]edit{{"pool/look.go", "time.Duration(uptime-1)", "time.Duration(uptime)"}}, 5000,
 	},
 	{
 		"pause from the sighting", "the pause counts from the client's first look, however old the restart is",
-		[]edit{{restartMaster, "m.restarted = started", "m.restarted = s.At"}}, 2000,
+		[]edit{{restartMaster, "m.restarted = started", "m.restarted = s.At"}}, 5000,
 	},
 	{
 		"paused answer counts", "a try that a paused server has only looked at is sent again, and that answer counts",
-		[]edit{{"internal/lock/node/look.go", "\tif pause != nil {\n\t\t*a = pool.Answer{Resent: a.Resent}\n\t}\n\treturn pause", "\t_ = pause\n\treturn nil"}}, 2000,
+		[]edit{{"internal/lock/node/look.go", "\tif pause != nil {\n\t\t*a = pool.Answer{Resent: a.Resent}\n\t}\n\treturn pause", "\t_ = pause\n\treturn nil"}}, 5000,
 	},
 	{
 		"no pause after failover", "no call pauses on a promoted replica",
-		[]edit{{restartMaster, "return left > 0 && justUsed &&", "return false && justUsed &&"}}, 2000,
+		[]edit{{restartMaster, "return left > 0 && justUsed &&", "return false && justUsed &&"}}, 5000,
 	},
 	{
 		"no second for old master", "the pause after a failover lasts only one expiry",
-		[]edit{{restartMaster, "m.succeeded.Add(overlap + c.Pause)", "m.succeeded.Add(c.Pause)"}}, 2000,
+		[]edit{{restartMaster, "m.succeeded.Add(overlap + c.Pause)", "m.succeeded.Add(c.Pause)"}}, 5000,
 	},
 	{
 		"failover pauses all", "calls that cannot outwait the pause after a failover have it too",
-		[]edit{{restartMaster, " && left <= c.PatientUntil.Sub(now)/patientShare", ""}}, 2000,
+		[]edit{{restartMaster, " && left <= c.PatientUntil.Sub(now)/patientShare", ""}}, 5000,
 	},
 	{
 		"idle client pauses", "a client pauses after a failover although it has not used the old master for long",
@@ -57,23 +57,23 @@ var pauseMutants = []mutant{
 	},
 	{
 		"top-up pauses", "a holder does not set its key on a server that pauses",
-		[]edit{{"internal/lock/node/node.go", "\tif q.Call.Pause > 0 {\n", "\tif q.Op == pool.Acquire && q.Call.Pause == 0 && q.Guard == 0 && q.Waited > 24*time.Hour {\n\t\tlooking := *q\n\t\tlooking.Call.Pause = q.Expiry\n\t\tq = &looking\n\t}\n\tif q.Call.Pause > 0 {\n"}}, 2000,
+		[]edit{{"internal/lock/node/node.go", "\tif q.Call.Pause > 0 {\n", "\tif q.Op == pool.Acquire && q.Call.Pause == 0 && q.Guard == 0 && q.Waited > 24*time.Hour {\n\t\tlooking := *q\n\t\tlooking.Call.Pause = 8 * time.Second\n\t\tq = &looking\n\t}\n\tif q.Call.Pause > 0 {\n"}}, 5000,
 	},
 	{
 		"pause uses up tries", "the tries of the drop-in's Lock count during a pause",
-		[]edit{{"internal/lock/line/tries.go", "case t.due.After(t.pause.end):", "default:"}}, 3000,
+		[]edit{{"internal/lock/line/tries.go", "case t.due.After(t.pause.end):", "default:"}}, 5000,
 	},
 	{
 		"paused call keeps seat", "a paused call keeps the other calls of its process waiting",
-		[]edit{{"internal/lock/line/waiter.go", "\t\tw.stepAside(ctx)\n", "\t\tw.leaveNodes(ctx)\n"}}, 3000,
+		[]edit{{"internal/lock/line/waiter.go", "\t\tw.stepAside(ctx)\n", "\t\tw.leaveNodes(ctx)\n"}}, 5000,
 	},
 	{
 		"no young delay", "Lead begins its work at once on a server that has just started",
-		[]edit{{leasePause, "return restart.Youth", "return 0"}}, 2000,
+		[]edit{{leasePause, "return restart.Youth", "return 0"}}, 5000,
 	},
 	{
 		"no vigil", "Lead renews its lock only after a third of the expiry",
-		[]edit{{"internal/lock/renewer/renewal.go", "min(interval, restart.Vigil)", "max(interval, restart.Vigil)"}}, 3000,
+		[]edit{{"internal/lock/renewer/renewal.go", "min(interval, restart.Vigil)", "max(interval, restart.Vigil)"}}, 5000,
 	},
 }
 
@@ -81,6 +81,6 @@ var pauseMutants = []mutant{
 var groupPauseMutants = []mutant{
 	{
 		"later names impatient", "DoAll does not pause after a failover for any name but the first",
-		[]edit{{"internal/lock/line/call.go", "\tc.patientUntil = budget.patientUntil(ctx)\n\t_, failure := c.tryNow", "\t_, failure := c.tryNow"}}, 3000,
+		[]edit{{"internal/lock/line/call.go", "\tc.patientUntil = budget.patientUntil(ctx)\n\t_, failure := c.tryNow", "\t_, failure := c.tryNow"}}, 5000,
 	},
 }
