@@ -31,6 +31,7 @@ type disclosure uint8
 const (
 	tells        disclosure = iota
 	tellsNothing            // the node denies INFO
+	rejectsLook             // in addition, a proxy rejects the variants of scripts that only add look.lua
 )
 
 // boot returns the identity of a process that has started at the given time.
@@ -57,7 +58,7 @@ func (s *server) look(t time.Duration, inner string, args []any) (any, error) {
 	}
 	seen := s.incarnation.replID
 	switch {
-	case s.spec.disclosure == tellsNothing:
+	case s.spec.disclosure != tells:
 		seen = ""
 	case !strings.Contains(cleared+" ", " "+seen+" "):
 		if seen = s.describe(t); cleared != pool.AnyServer {

@@ -7,7 +7,7 @@ import "time"
 
 // hasLostLock reports whether addLostLock replaces the scenario of a seed. The salt is chosen so that the seeds of the tests in
 // this package keep their scenarios.
-func hasLostLock(seed uint64) bool { return !hasHotLock(seed) && mix(seed, 0x1057)%25 == 0 }
+func hasLostLock(seed uint64) bool { return !hasHotLock(seed) && mix(seed, 0x1067)%25 == 0 }
 
 // addIdentities decides what the nodes tell about themselves, and which clients turn the default pause off.
 func (g *generator) addIdentities(s *scenario) {
@@ -20,6 +20,9 @@ func (g *generator) addIdentities(s *scenario) {
 		}
 		if g.chance(0.07) {
 			n.disclosure = tellsNothing
+		}
+		if n.disclosure != tells && mix(s.seed, uint64(i))%2 == 0 {
+			n.disclosure = rejectsLook
 		}
 	}
 	for i := range s.clients {

@@ -166,8 +166,11 @@ func (s *scenario) describe(out io.Writer) {
 		if n.appendOnly {
 			fmt.Fprint(out, ", append-only file")
 		}
-		if n.disclosure == tellsNothing {
+		if n.disclosure != tells {
 			fmt.Fprint(out, ", no identity")
+		}
+		if n.disclosure == rejectsLook {
+			fmt.Fprint(out, ", a proxy rejects the look")
 		}
 		if n.refusesPermits {
 			fmt.Fprint(out, ", no wait queue for permits")

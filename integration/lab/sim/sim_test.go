@@ -120,7 +120,7 @@ func TestSeedsThatFoundBugs(t *testing.T) {
 		592313721489: "a value was reused on a node without wait queues, so two clients held the lock",
 		999975151894: "an acquire that was sent several times arrived again after its release was confirmed",
 	} {
-		for i, changes := range []func(uint64) bool{hasSlowness, hasSmallPools, hasRecurringValues, hasOneValue, hasOverload} {
+		for i, changes := range []func(uint64) bool{hasSlowness, hasSmallPools, hasRecurringValues, hasOneValue, hasOverload, hasLostLock} {
 			if changes(seed) {
 				t.Errorf("addition %d changes the scenario of seed %d: choose another salt", i, seed)
 			}
