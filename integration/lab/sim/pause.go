@@ -19,7 +19,7 @@ const (
 	overlap      = time.Second             // how much longer the pause after a failover is
 	youngDelay   = time.Second             // how long Lead delays its work on a young server
 	coarseness   = 1100 * time.Millisecond // how much younger a server can seem to be, even with a slow clock
-	pausedTryGap = 250 * time.Millisecond  // the time between the tries of a paused call
+	pausedTryGap = 250 * time.Millisecond  // how late a paused call may notice the end of the pause
 )
 
 // A sighting is an answer in which a server has told a client who it is.

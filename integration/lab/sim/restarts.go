@@ -14,7 +14,7 @@ func (g *generator) addIdentities(s *scenario) {
 	young := g.chance(0.1)
 	for i := range s.nodes {
 		n := &s.nodes[i]
-		n.appendOnly = g.chance(0.3)
+		n.appendOnly = g.chance(0.3) || n.appendOnly
 		if young {
 			n.age = g.between(time.Millisecond, 3*time.Second)
 		}
@@ -37,6 +37,9 @@ func (g *generator) addLostLock(s *scenario) {
 	s.clients, s.faults, s.guarded, s.reconfigures = s.clients[:2], nil, false, false
 	s.old |= s.new
 	s.new = s.old
+	if g.chance(0.3) {
+		s.unit = 8 * time.Second // only a long pause stands out from the usual delays after a fault
+	}
 	for i := range s.clients {
 		c := &s.clients[i]
 		*c = clientSpec{part: g.part(), rate: c.rate, expiry: s.unit, drift: c.drift, driver: c.driver, fenced: c.fenced, tries: forever}
@@ -97,11 +100,15 @@ func (g *generator) rivalAfterLoss(s *scenario) {
 
 // callWithoutPause lets the second client take a turn, and ask again after an event that must not pause its call.
 func (g *generator) callWithoutPause(s *scenario) {
-	kind := pick(g, newReplID, promote, promote)
+	kind := pick(g, newReplID, restart, promote, promote)
 	end := g.failMostNodes(s, kind, s.unit*3/10)
 	again := g.hold(end+overlap/2, s.longWait(), 0)
 	switch {
 	case kind == newReplID:
+	case kind == restart:
+		for i := range s.nodes {
+			s.nodes[i].appendOnly = true
+		}
 	case g.chance(0.5):
 		again.tryLock = true
 	default: // the client is idle

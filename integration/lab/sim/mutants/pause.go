@@ -37,7 +37,7 @@ var pauseMutants = []mutant{
 	},
 	{
 		"paused answer counts", "a try that a paused server has only looked at is sent again, and that answer counts",
-		[]edit{{"internal/lock/node/look.go", "\tif pause != nil {\n\t\t*a = pool.Answer{Resent: a.Resent}\n\t}\n\treturn pause", "\t_ = pause\n\treturn nil"}}, 5000,
+		[]edit{{"internal/lock/node/look.go", "if pause == nil {", "if pause == nil || err == nil {"}}, 5000,
 	},
 	{
 		"no pause after failover", "no call pauses on a promoted replica",
@@ -61,7 +61,7 @@ var pauseMutants = []mutant{
 	},
 	{
 		"pause uses up tries", "the tries of the drop-in's Lock count during a pause",
-		[]edit{{"internal/lock/line/tries.go", "case t.due.After(t.pause.end):", "default:"}}, 5000,
+		[]edit{{"internal/lock/line/tries.go", "case t.due.After(t.pause.end):", "default:"}, {"internal/lock/line/tries.go", "case t.pause.lasts():", "case false:"}}, 5000,
 	},
 	{
 		"paused call keeps seat", "a paused call keeps the other calls of its process waiting",
