@@ -51,7 +51,7 @@ func (g *generator) addLostLock(s *scenario) {
 	case s.composite:
 		g.groupAfterLoss(s)
 	case s.unit > youth:
-		pick(g, g.rivalAfterLoss, g.newLeader, g.newLeader, g.callBesidePausedCall, g.turnBesidePausedNode)(s)
+		pick(g, g.rivalAfterLoss, g.newLeader, g.newLeader, g.callBesidePausedCall, g.turnBesidePausedNode, g.answerAfterRestart)(s)
 	default:
 		pick(g, g.rivalAfterLoss, g.rivalAfterLoss, g.callWithoutPause, g.triesAfterPause)(s)
 	}
@@ -131,6 +131,22 @@ func (g *generator) triesAfterPause(s *scenario) {
 func (g *generator) turnBesidePausedNode(s *scenario) {
 	s.faults = []fault{{part: g.part(), kind: restartEmpty, at: s.unit / 10, d: s.unit / 100}}
 	s.clients[1].workers = []worker{{cycles: []cycle{g.hold(0, s.unit, 0), g.hold(s.unit/3, s.longWait(), s.unit/2)}}}
+}
+
+// answerAfterRestart pauses the second client while it asks for another lock, so that it reads the answers of the old servers
+// only after their restart. It then makes a single try.
+func (g *generator) answerAfterRestart(s *scenario) {
+	asks := s.unit / 10
+	resumes := g.failMostNodes(s, restartEmpty, s.unit*3/10) + youth
+	s.faults = append(s.faults, fault{part: g.part(), kind: pause, client: 1, at: asks + 2*maxJitter, d: resumes - asks})
+	try := g.hold(resumes+s.unit/20, 0, s.unit/4)
+	try.tryLock = true
+	s.clients[0].workers = []worker{{cycles: []cycle{g.hold(s.unit/5, s.unit, s.unit)}}}
+	s.clients[1].workers = []worker{
+		{lock: 1, cycles: []cycle{g.hold(0, s.unit, 0)}},
+		{lock: 1, cycles: []cycle{g.hold(asks, s.unit, 0)}},
+		{cycles: []cycle{try}},
+	}
 }
 
 // newLeader lets a second leader begin just after a restart. The first one has led since long before.

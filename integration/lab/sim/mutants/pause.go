@@ -36,6 +36,10 @@ var pauseMutants = []mutant{
 		[]edit{{restartMaster, "m.restarted = started", "m.restarted = s.At"}}, 5000,
 	},
 	{
+		"seen from the answer", "a late answer of the old server makes a restart look like a failover",
+		[]edit{{"internal/lock/restart/watch.go", "= s.Sent, s.Name", "= s.At, s.Name"}}, 5000,
+	},
+	{
 		"paused answer counts", "a try that a paused server has only looked at is sent again, and that answer counts",
 		[]edit{{"internal/lock/node/look.go", "if pause == nil {", "if pause == nil || err == nil {"}}, 5000,
 	},
