@@ -52,6 +52,7 @@ func (l *link) roundOf(req pool.Request) time.Duration {
 		r = &repetition{start: now}
 		c.repetitions[of] = r
 	case !c.mayHavePaused():
+	case !r.asked.Has(l.node) && r.released == 0: // a round can ask a silent node later than the others
 	case r.released.Has(l.node), now > r.start && now > l.lastEnded && req.FirstSent.IsZero(): // a lane sends when a request ends
 		*r = repetition{number: r.number + 1, start: now}
 	}

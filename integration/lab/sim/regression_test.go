@@ -93,3 +93,8 @@ func TestTwoLateCopies(t *testing.T) { checkSeed(t, 5951629635779, "0-9,11-14,16
 
 // Awaited requests add up if a node loses most of them, but still answers some.
 func TestLostAwaitedRequests(t *testing.T) { checkSeed(t, 10951629672532, "0-48,52-63,65-66,68-72") }
+
+// A round of a call with one value asks a skipped node later. That is no further round, even after a pause.
+func TestSkippedNodeBelongsToItsRound(t *testing.T) {
+	checkSeed(t, 29712, "0-5,9-21,24,26-60,63,65-66")
+}
