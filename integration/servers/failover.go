@@ -70,13 +70,7 @@ func (c *FailoverCluster) SetNodeTimeout(d time.Duration) error {
 }
 
 // StopReplication makes Replica miss all later writes of Master.
-func (c *FailoverCluster) StopReplication() error {
-	return c.Replica.send(
-		[]any{"CONFIG", "SET", "masteruser", "unknown"},
-		[]any{"CONFIG", "SET", "masterauth", "wrong"},
-		[]any{"CLIENT", "KILL", "TYPE", "master"},
-	)
-}
+func (c *FailoverCluster) StopReplication() error { return c.Replica.StopReplication() }
 
 // Split silently drops all further messages between Master and the other servers. Clients still reach all servers.
 func (c *FailoverCluster) Split() error {

@@ -64,6 +64,15 @@ func (s *Server) awaitCopy(primary *Server) error {
 	})
 }
 
+// StopReplication makes a replica miss all later writes of its primary.
+func (s *Server) StopReplication() error {
+	return s.send(
+		[]any{"CONFIG", "SET", "masteruser", "unknown"},
+		[]any{"CONFIG", "SET", "masterauth", "wrong"},
+		[]any{"CLIENT", "KILL", "TYPE", "master"},
+	)
+}
+
 // Promote turns a replica into a primary.
 func (s *Server) Promote() error {
 	_, err := s.Do("REPLICAOF", "NO", "ONE")
