@@ -31,6 +31,8 @@ func warmLocker(t *testing.T, g *servers.Group) (*redlatch.Locker, *servers.Serv
 	nodes := g.Nodes(t, 1)
 	l := app.Locker(t, nodes)
 	m := l.NewMutex("lock", app.LongTimeout)
+	app.Lock(t, m)
+	app.Unlock(t, m)
 	suite.Must(t, m.TryLock(suite.Context(t)))
 	app.Extend(t, m)
 	suite.Must(t, locktest.Valid(m))
@@ -55,10 +57,18 @@ func TestLockAndUnlockAreTwoCommands(t *testing.T) {
 		for range 3 {
 			m := l.NewMutex("lock", app.LongTimeout)
 			app.Lock(t, m)
-			wantCounts(t, s, "Lock", counts{"set": 1})
+			wantCounts(t, s, "Lock", counts{"evalsha": 1, "set": 1})
 			app.Unlock(t, m)
 			wantCounts(t, s, "Unlock", counts{"evalsha": 1, "get": 1, "zrange": 1, "del": 1})
 		}
+	})
+}
+
+func TestLockWithoutRestartGuardIsPlainSet(t *testing.T) {
+	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
+		l, s := warmLocker(t, g)
+		app.Lock(t, l.NewMutex("lock", app.LongTimeout, redlatch.WithRestartGuard(0)))
+		wantCounts(t, s, "Lock", counts{"set": 1})
 	})
 }
 
@@ -82,7 +92,7 @@ func TestOneServerStoresOnlyTheLock(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := admin.Commands(t, s)
-		if want := (counts{"set": 1, "evalsha": 1, "get": 1, "zrange": 1, "del": 1}); !maps.Equal(got, want) {
+		if want := (counts{"set": 1, "evalsha": 2, "get": 1, "zrange": 1, "del": 1}); !maps.Equal(got, want) {
 			t.Errorf("got the commands %v, want %v", got, want)
 		}
 
@@ -117,7 +127,7 @@ func TestExtendIsOneCommand(t *testing.T) {
 		l, s := warmLocker(t, g)
 		m := l.NewMutex("lock", app.LongTimeout)
 		app.Lock(t, m)
-		wantCounts(t, s, "Lock", counts{"set": 1})
+		wantCounts(t, s, "Lock", counts{"evalsha": 1, "set": 1})
 		app.Extend(t, m)
 		wantCounts(t, s, "Extend", counts{"evalsha": 1, "get": 1, "pexpire": 1})
 	})
@@ -207,16 +217,16 @@ func TestMutexWithFewPermissions(t *testing.T) {
 	})
 }
 
-// Only the last poll runs a script, which returns the holder for the error.
+// Only the last poll reads the holder, for the error.
 func TestPollIsOneCommand(t *testing.T) {
 	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		l, s := warmLocker(t, g)
 		app.Lock(t, l.NewMutex("lock", app.LongTimeout, redlatch.WithExpiry(time.Hour)))
-		wantCounts(t, s, "Lock", counts{"set": 1})
+		wantCounts(t, s, "Lock", counts{"evalsha": 1, "set": 1})
 		m := l.NewMutex("lock", app.LongTimeout, redlatch.WithPolling(time.Millisecond), locktest.WithTries(10))
 		if err := m.Lock(suite.Context(t)); !errors.Is(err, redlatch.ErrTaken) {
 			t.Fatalf("got %v, want ErrTaken", err)
 		}
-		wantCounts(t, s, "10 polls", counts{"set": 10, "evalsha": 1, "get": 1, "pttl": 1})
+		wantCounts(t, s, "10 polls", counts{"set": 10, "evalsha": 10, "get": 1, "pttl": 1})
 	})
 }
