@@ -27,6 +27,7 @@ func TestFailoverBehindAName(t *testing.T) {
 	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Spare(t, 2)
 		suite.Must(t, s[1].Follow(s[0]))
+		awaitAge(t, s[1])
 		proxy := pooltest.NewProxy(t, s[0].Addr())
 		idle := make(map[string]*redlatch.Locker)
 		var mu sync.Mutex
@@ -83,7 +84,8 @@ func TestFailoverBehindAName(t *testing.T) {
 			if err := l.NewMutex("after, by "+driver, app.LongTimeout).TryLock(suite.Context(t)); err != nil {
 				t.Errorf("%s: TryLock: %v", driver, err)
 			}
-			group.Go(func() { results <- l.Do(ctx, "held", func(context.Context) error { return nil }, app.LongTimeout) })
+			impatient := suite.Context(t) // a call without a deadline would outwait the pause after the failover
+			group.Go(func() { results <- l.Do(impatient, "held", app.NoWork, app.LongTimeout) })
 		}
 		expect.Eventually(t, "the new master notifies all waiting clients", func() bool {
 			channels, err := redis.Strings(s[1].Do("PUBSUB", "CHANNELS", "redlatch-*"))

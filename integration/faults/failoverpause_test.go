@@ -53,10 +53,7 @@ func TestPauseAfterAFailoverInACluster(t *testing.T) {
 // other calls go on. It returns clients that have seen the failover.
 func wantPauseAfterFailover(t *testing.T, tag string, node endpoint, replica *servers.Server, failOver func()) fleet {
 	t.Helper()
-	expect.Eventually(t, "the replica is too old to count as a restart of its master", func() bool {
-		uptime, _ := strconv.Atoi(admin.Info(t, replica, "server")["uptime_in_seconds"])
-		return uptime >= 3
-	})
+	awaitAge(t, replica)
 	suite.Must(t, replica.StopReplication())
 	f, holder := newFleet(t, node), unguardedLocker(t, node)
 	for _, m := range f {
@@ -90,6 +87,15 @@ func wantPauseAfterFailover(t *testing.T, tag string, node endpoint, replica *se
 		t.Skip("the machine is so busy that the failover has taken longer than any pause")
 	}
 	return f
+}
+
+// awaitAge waits until a client can tell that the replica has run beside its master. Redis reports its uptime in whole seconds, so
+// the promotion of a younger replica counts as a restart.
+func awaitAge(t *testing.T, replica *servers.Server) {
+	expect.Eventually(t, "the replica has run for three seconds", func() bool {
+		uptime, _ := strconv.Atoi(admin.Info(t, replica, "server")["uptime_in_seconds"])
+		return uptime >= 3
+	})
 }
 
 // overtake acquires a lock for which a patient call of the member waits, with calls that cannot outwait the pause.
