@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -29,6 +30,11 @@ func TestSimulatedServerMatchesRealServer(t *testing.T) {
 // The simulator's server and a real server send the same replies to readers and writers. No client subscribes.
 func TestSimulatedReadersMatchRealServer(t *testing.T) {
 	compareWithRealServer(t, readerOrWriterCommand, func(testing.TB) double { return sim.NewServer() })
+}
+
+// The simulator's server and a real server send the same replies to acquires that ask who the server is.
+func TestSimulatedLooksMatchRealServer(t *testing.T) {
+	compareWithRealServer(t, lookingCommand, func(testing.TB) double { return sim.NewServer() })
 }
 
 // The server of package scripts and a real server send the same replies to random commands. The test uses all kinds of
@@ -192,12 +198,24 @@ func (c *twoServers) do(args []any) string {
 		admin.Do(c, c.real, "SCRIPT", args[1:]...)
 		return "OK"
 	}
-	want := describeReply(c.comparableFences(args, 0)(c.real.Do(args[0].(string), args[1:]...)))
-	got := describeReply(c.comparableFences(args, 1)(c.double.Do(args...)))
+	want := describeReply(c.comparableFences(args, 0)(withoutIdentity(c.real.Do(args[0].(string), args[1:]...))))
+	got := describeReply(c.comparableFences(args, 1)(withoutIdentity(c.double.Do(args...))))
 	if got != want && !c.mayHaveLapsed() {
 		c.Fatalf("got the reply %s from the double, want %s as from the real server; the commands:\n%s", got, want, strings.Join(c.commands, "\n"))
 	}
 	return want
+}
+
+// identity matches the last element of a reply of look.lua, for a server that the client has not listed.
+var identity = regexp.MustCompile(`^\w+ \w+ 0+ standalone \d+ \d+ 0$`)
+
+// withoutIdentity replaces the identity in a reply by a text that is the same for all servers.
+func withoutIdentity(reply any, err error) (any, error) {
+	all, _ := reply.([]any)
+	if len(all) == 0 || !identity.MatchString(fmt.Sprintf("%s", all[len(all)-1])) {
+		return reply, err
+	}
+	return append(all[:len(all)-1], "an identity"), err
 }
 
 // comparableFences returns a function that rewrites the fencing token in a reply, so that the replies of the two
@@ -295,6 +313,20 @@ func readerOrWriterCommand(r *rand.Rand) []any {
 		req.Wait, req.Listens, req.Again, req.HandOver = false, false, false, false
 	}
 	req.Guard = []time.Duration{0, 0, time.Millisecond, 1000 * time.Hour}[r.IntN(4)]
+	return recordedCommand(req, false)
+}
+
+// lookingCommand returns a random release, or an acquire that runs either on any server or on none.
+func lookingCommand(r *rand.Rand) []any {
+	req := queueRequest(r, sim.Locks()[r.IntN(2)], values[r.IntN(len(values))])
+	if req.Op == pool.Release {
+		req.RetainAs = ""
+		return recordedCommand(req, false)
+	}
+	if r.IntN(2) == 0 {
+		req = pool.Request{Op: pool.Acquire, Name: req.Name, Value: req.Value, Expiry: req.Expiry, Explain: r.IntN(2) == 0}
+	}
+	req.Look = []string{pool.AnyServer, pool.AnyServer, "- another"}[r.IntN(3)]
 	return recordedCommand(req, false)
 }
 
