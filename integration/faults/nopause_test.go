@@ -99,12 +99,7 @@ func TestNoPauseForAUserWithoutInfo(t *testing.T) {
 			return fmt.Errorf("got the commands %s, want a SET", sent)
 		})
 
-		f.each(t, func(m *member) error {
-			calls := m.calls(longPause)
-			delete(calls, "WithFence") // a fencing token reads INFO for its own purpose
-			delete(calls, "WithCounterTTL")
-			return callAll(t, calls, noTag, time.Time{})
-		})
+		f.each(t, func(m *member) error { return callAll(t, m.calls(longPause), noTag, time.Time{}) })
 		if log := admin.Do(t, s, "ACL", "LOG").([]any); len(log) != 0 {
 			t.Errorf("got the ACL log %s, want none", log)
 		}
