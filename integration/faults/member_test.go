@@ -69,7 +69,7 @@ func (m *member) mutex(name string, options ...redlatch.Option) mutex {
 
 var freshNames atomic.Int64
 
-// freshName returns the name of a lock that nobody has used. In a Redis Cluster, the hash tag selects the slot.
+// freshName returns the name of a lock that no client has used. In a Redis Cluster, the hash tag selects the slot.
 func freshName(tag string) string { return fmt.Sprint(tag, "lock ", freshNames.Add(1)) }
 
 // reach tries free locks until a server has answered. It returns nil if the member has acquired a lock, and otherwise the error of
