@@ -15,7 +15,8 @@ const AnyServer = "*"
 // An Origin tells how a server has become the master that it is: see Request.Look.
 type Origin struct {
 	Run         string        // changes with each start of the server
-	Predecessor string        // the Answer.Server of the master that it has been a replica of, or ""
+	Predecessor string        // the Answer.Server of the master whose data it has started from or copied, or ""
+	Fed         bool          // it has been a replica since its start; false if unknown
 	Age         time.Duration // the server has been running for at least this long
 	Loaded      bool          // it has started from an append-only file with data
 	Cluster     bool          // it is one of the masters of a Redis Cluster
@@ -39,10 +40,10 @@ func withLook(text string) string { return around(text, infoFieldText, lookText)
 // The scripts of a plain lock have variants with look.lua, so that they still work behind a proxy that rejects that file. All
 // other acquires contain INFO anyway, and always run inside look.lua.
 var (
-	lookSetScript     = script(role.Acquires, "dfccd03e8fed29aae6c795bef0bd0850815a14c6", withLook(replicaText+setText))
-	lookAcquireScript = script(role.Acquires, "826617ae2589b7a15a34aed0b7330720eb7388a1", withLook(acquireScript.Text))
-	lookWaitScript    = script(role.Acquires, "84f5cee2bb620dc05a2d42a2e4567fff61b40356", withLook(waitScript.Text))
-	lookClaimScript   = script(role.Acquires, "275f4cbea6242554b9356162d518c34884a901a3", withLook(claimScript.Text))
+	lookSetScript     = script(role.Acquires, "c2f79207236a0802e57e43238afc93c4ecbf1cf3", withLook(replicaText+setText))
+	lookAcquireScript = script(role.Acquires, "fd3c969c5a707e357c688cb5d4dadfdb32b6c1c5", withLook(acquireScript.Text))
+	lookWaitScript    = script(role.Acquires, "7d0f19dc04bf0e8b7e6b1d3ceacf04f856c1a2ac", withLook(waitScript.Text))
+	lookClaimScript   = script(role.Acquires, "f9fc4fbb527f27e77b689a3b3d2d65c49c895cb2", withLook(claimScript.Text))
 
 	lookVariants = map[*Script]*Script{&acquireScript: &lookAcquireScript, &waitScript: &lookWaitScript, &claimScript: &lookClaimScript}
 )
@@ -119,6 +120,7 @@ func parseSeen(seen string) (server string, origin *Origin, valid bool) {
 	if !described {
 		return server, nil, true
 	}
+	rest, fed := strings.CutSuffix(rest, " fed")
 	words := strings.Fields(rest)
 	if len(words) != 6 {
 		return "", nil, false
@@ -129,7 +131,7 @@ func parseSeen(seen string) (server string, origin *Origin, valid bool) {
 
 	// Exclusion: the uptime is the difference of two times in whole seconds, so the server may have started a second later.
 	age := time.Duration(uptime-1)*time.Second + time.Duration(fraction)*time.Millisecond
-	origin = &Origin{Run: words[0], Age: max(age, 0), Loaded: aofSize > emptyAOF, Cluster: words[2] == "cluster"}
+	origin = &Origin{Run: words[0], Fed: fed, Age: max(age, 0), Loaded: aofSize > emptyAOF, Cluster: words[2] == "cluster"}
 	if strings.Trim(words[1], "0") != "" {
 		origin.Predecessor = words[1]
 	}

@@ -26,8 +26,8 @@ func TestLook(t *testing.T) {
 		{"another server", []any{[]any{described}}, Answer{Server: "b", Origin: origin}, []string{set}},
 		{"another server has acquired", []any{[]any{int64(1), described}}, Answer{State: Yes, Server: "b", Origin: origin}, []string{set}},
 		{
-			"a promoted replica in a cluster", []any{[]any{"b run a cluster 0 999 101"}},
-			Answer{Server: "b", Origin: &Origin{Run: "run", Predecessor: "a", Loaded: true, Cluster: true}}, []string{set},
+			"a promoted replica in a cluster", []any{[]any{"b run a cluster 0 999 101 fed"}},
+			Answer{Server: "b", Origin: &Origin{Run: "run", Predecessor: "a", Fed: true, Loaded: true, Cluster: true}}, []string{set},
 		},
 		{
 			"an empty append-only file, and a clock that was set back", []any{[]any{"b run 0 standalone -60 0 89"}},

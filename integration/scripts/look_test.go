@@ -29,6 +29,7 @@ var identity = map[string]string{
 	"server": "# Server\r\nredis_version:7.4.0\r\nredis_mode:standalone\r\nrun_id:" + runID +
 		"\r\nserver_time_usec:1700000000250999\r\nuptime_in_seconds:5\r\n",
 	"persistence": "# Persistence\r\naof_enabled:0\r\naof_last_rewrite_time_sec:-1\r\n",
+	"stats":       "# Stats\r\ntotal_net_repl_input_bytes:0\r\n",
 }
 
 // origin is what a client learns from identity.
@@ -206,6 +207,7 @@ func TestOriginOfAServer(t *testing.T) {
 		"Valkey":                 {"server", "redis_mode", "server_mode", pool.Origin{Age: origin.Age}},
 		"a cluster of Valkey":    {"server", "redis_mode:standalone", "server_mode:cluster", pool.Origin{Age: origin.Age, Cluster: true}},
 		"no mode":                {"server", "redis_mode", "other", pool.Origin{Age: origin.Age}},
+		"a former replica":       {"stats", "input_bytes:0", "input_bytes:205", pool.Origin{Age: origin.Age, Fed: true}},
 		"a loaded AOF":           {"persistence", rewrite, aof(-1, 4096, 88), pool.Origin{Age: origin.Age, Loaded: true}},
 		"an AOF without keys":    {"persistence", rewrite, aof(-1, 88, 88), pool.Origin{Age: origin.Age}},
 		"a new AOF with writes":  {"persistence", rewrite, aof(-1, 4096, 0), pool.Origin{Age: origin.Age}},

@@ -9,7 +9,8 @@
 --   'ID'                                      the client has listed this id
 --   'ID RUN PREDECESSOR MODE UPTIME MS AOF'   the client has not listed it
 -- An id is the start of a replication id, which changes with each start and each promotion. MS is the part of the server's
--- clock below a second. AOF is the size of an append-only file that the server has started from, or 0.
+-- clock below a second. AOF is the size of an append-only file that the server has started from, or 0. The word 'fed' follows
+-- if the server reports that it has received data from a master since its start.
 
 local cleared = table.remove(ARGV)
 if cleared == '' then
@@ -30,6 +31,9 @@ if last and not string.find(cleared, seen, 1, true) then
 	-- Only loading and rewriting set the base size.
 	local aof = string.match(info('persistence'), 'aof_last_rewrite_time_sec:%-1.-aof_current_size:(%d+).-aof_base_size:[1-9]')
 	seen = run and uptime and table.concat({ seen, run, predecessor, mode, uptime, ms, aof or '0' }, ' ') or ''
+	if seen ~= '' and string.find(info('stats'), 'total_net_repl_input_bytes:[1-9]') then
+		seen = seen .. ' fed'
+	end
 	if seen ~= '' and cleared ~= '*' and string.find(replication, 'role:master', 1, true) then -- a replica must reply READONLY
 		return { seen }
 	end

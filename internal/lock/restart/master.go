@@ -1,6 +1,10 @@
 package restart
 
-import "time"
+import (
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+)
 
 const (
 	// overlap is how long an old master is assumed to go on serving beside its successor.
@@ -63,7 +67,7 @@ func (w *Watch) meet(s Sighting) *master {
 
 	switch {
 	case old != nil && old.run == m.run && s.Origin.Predecessor == "": // it has only created or freed its replication backlog
-	case old != nil && old.seen.After(started): // both have run at the same time, so this is no restart
+	case old != nil && old.ranBeside(s.Origin, started):
 		m.succeeded, m.lastUsed = s.At, old.seen
 	case s.Origin.Loaded:
 	case witnessed || old != nil:
@@ -77,6 +81,12 @@ func (w *Watch) meet(s Sighting) *master {
 	}
 	w.add(m, s.At)
 	return m
+}
+
+// ranBeside reports whether m was still running when its successor had started, which rules out a restart. The predecessor of
+// the origin alone does not show that, because a server that restarts from a snapshot has one too.
+func (m *master) ranBeside(successor *pool.Origin, started time.Time) bool {
+	return m.seen.After(started) || successor.Fed && successor.Predecessor == m.id
 }
 
 // witnessed reports whether a server has started after the client's first look. An older one may be another shard. The caller

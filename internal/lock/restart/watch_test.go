@@ -78,6 +78,12 @@ func TestWhoPausesForHowLong(t *testing.T) {
 			single: 6 * s, patient: 6 * s,
 		},
 		{name: "a promoted replica", looks: []look{first, {at: 1, server: "b", origin: pool.Origin{Run: "B", Age: day, Predecessor: "a"}}}, patient: 9 * s},
+		{name: "a young promoted replica", looks: []look{first, {at: 1, server: "b", origin: pool.Origin{Run: "B", Predecessor: "a", Fed: true}}}, patient: 9 * s},
+		{
+			name:   "a young replica of an unknown master",
+			looks:  []look{first, {at: 1, server: "c", origin: pool.Origin{Run: "C", Predecessor: "b", Fed: true}}},
+			single: expiry, patient: expiry,
+		},
 		{name: "a promoted replica after an idle time", looks: []look{first, {at: 9, server: "b", origin: pool.Origin{Run: "B", Age: day, Predecessor: "a"}}}},
 		{name: "a master that is promoted again", looks: []look{first, {at: 1, server: "c", origin: pool.Origin{Run: "A", Age: day, Predecessor: "b"}}}, patient: 9 * s},
 		{name: "a new replacement", looks: []look{first, again(60), {at: 61, server: "b", origin: pool.Origin{Run: "B", Age: 3 * s}}}, patient: 9 * s},
