@@ -89,9 +89,12 @@ func wantPauseAfterFailover(t *testing.T, tag string, node endpoint, replica *se
 	return f
 }
 
-// awaitAge waits until a client can tell that the replica has run beside its master. Redis reports its uptime in whole seconds, so
-// the promotion of a younger replica counts as a restart.
+// awaitAge waits until a client can tell that the replica has run beside its master. Redis 6 does not report that it has been a
+// replica, so the promotion of a young one counts as a restart.
 func awaitAge(t *testing.T, replica *servers.Server) {
+	if admin.Info(t, replica, "stats")["total_net_repl_input_bytes"] != "" {
+		return
+	}
 	expect.Eventually(t, "the replica has run for three seconds", func() bool {
 		uptime, _ := strconv.Atoi(admin.Info(t, replica, "server")["uptime_in_seconds"])
 		return uptime >= 3
