@@ -98,3 +98,6 @@ func TestLostAwaitedRequests(t *testing.T) { checkSeed(t, 10951629672532, "0-48,
 func TestSkippedNodeBelongsToItsRound(t *testing.T) {
 	checkSeed(t, 29712, "0-5,9-21,24,26-60,63,65-66")
 }
+
+// A try whose look a proxy had rejected was sent again although its context had ended, and the call waited for that answer too.
+func TestNoSecondSendingAfterTheContext(t *testing.T) { checkSeed(t, 37096, "") }

@@ -75,3 +75,15 @@ func (k *Lock) PauseLeft(o *Outcome) (left time.Duration, certain bool) {
 	}
 	return slices.Min(ends), blocks(paused)
 }
+
+// WithCurrentPauses returns a copy of f that tells how long each pause lasts from now on. A call sleeps through a pause, so the
+// failure of its latest try can be old. The reason of f must be NoQuorum.
+func (f *Failure) WithCurrentPauses() *Failure {
+	current := &Failure{Context: f.Context, Reason: f.Reason, Earlier: f.Earlier, Detail: f.Detail, Nodes: slices.Clone(f.Nodes)}
+	for i, r := range current.Nodes {
+		if pause := restart.PauseOf(r.Err); pause != nil {
+			current.Nodes[i].Err = pause.Current()
+		}
+	}
+	return current
+}

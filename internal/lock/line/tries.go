@@ -51,9 +51,9 @@ func (t *tries) schedule(sends bool) time.Time {
 	switch {
 	case !sends && !t.observable():
 		t.due = time.Time{}
-	case !t.due.IsZero():
 	case t.pause.lasts(): // the user's delays are for the tries that count
-		t.due = t.pause.nextTry()
+		t.due = earliest(t.due, t.pause.nextTry())
+	case !t.due.IsZero():
 	case sends:
 		t.padding = t.redsync.padding(t.padding)
 		t.due = time.Now().Add(t.lock.WaitingDelay(t.current)).Add(t.padding)

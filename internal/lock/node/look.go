@@ -22,7 +22,7 @@ func (n *Node) sendLooking(ctx context.Context, q *request.Spec, caller Caller) 
 	look := n.Restarts.Look(q.Call, start)
 	a, err := n.send(ctx, q, caller, look)
 	switch {
-	case look == noLook:
+	case look == noLook, err != nil && ctx.Err() != nil:
 		return a, err
 	case err != nil && mayRejectLook(err) && !n.Restarts.Works(): // Exclusion: a proxy replies with such errors while its server restarts
 		return n.repeatWithoutLook(ctx, q, caller, start, err)
@@ -55,6 +55,9 @@ func (n *Node) judge(q *request.Spec, start time.Time, a *pool.Answer, err error
 
 // repeatOnNewServer sends the try q again, after it has met a server that is new to the client, but beyond suspicion.
 func (n *Node) repeatOnNewServer(ctx context.Context, q *request.Spec, caller Caller, start time.Time, resent bool) (pool.Answer, error) {
+	if ctx.Err() != nil { // the call has waited for the first answer only to clean up
+		return pool.Answer{Resent: resent}, ctx.Err()
+	}
 	again := q.Repetition(start, resent)
 	a, err := n.send(ctx, &again, caller, pool.AnyServer)
 	a.Resent = a.Resent || resent

@@ -85,6 +85,24 @@ func TestNoFallbackAfterASuccessfulLook(t *testing.T) {
 	}
 }
 
+func TestServerThatTellsNothingForAWhileIsStillWatched(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		var denied atomic.Bool
+		w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			if denied.Load() {
+				req.Look = ""
+			}
+			return w.Nodes[0].Ask(ctx, req)
+		}))
+		for _, state := range []bool{false, true, false} {
+			denied.Store(state)
+			w.Must(tryAndUnlock(w))
+		}
+		w.LoseData(w.Nodes)
+		w.WantErr(tryAndUnlock(w), pool.ErrQuarantined)
+	})
+}
+
 // The first attempt sets the key, and the server restarts with that key before it replies. The client's retry only looks.
 func TestAcquireFindsItsKeyAfterARestartWithData(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {

@@ -1,6 +1,7 @@
 package restart
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -30,6 +31,13 @@ func PauseOf(err error) *Pause {
 
 // Rest returns how much of the pause is left now. It returns 0 if the pause is over.
 func (p *Pause) Rest() time.Duration { return max(time.Until(p.ends), 0) }
+
+// Current returns a copy of p whose field Left is up to date, unless the pause is over.
+func (p *Pause) Current() *Pause {
+	current := *p
+	current.Left = cmp.Or(p.Rest(), p.Left)
+	return &current
+}
 
 func (p *Pause) Error() string { return p.Word(message.Style{}) }
 

@@ -50,7 +50,7 @@ type Watch struct {
 	all     string    // the pool.Request.Look that lists all masters
 	young   time.Time // until when a server that has no pause is younger than Youth
 
-	blind   bool      // the server does not tell who it is
+	blind   bool      // the server has never told who it is, and will not
 	refused time.Time // when a look first failed for an unknown reason
 	doubted time.Time // until when acquires do not look
 }
@@ -99,7 +99,7 @@ func (w *Watch) Judge(s Sighting, c Call) *Pause {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if s.Server == "" {
-		w.blind = true
+		w.blind = w.masters == nil // a server that has told before may do so again
 		return nil
 	}
 	m := w.find(s.Server)
@@ -134,7 +134,7 @@ func (w *Watch) add(m *master, now time.Time) {
 	w.masters = slices.DeleteFunc(w.masters, func(old *master) bool { return now.Sub(old.seen) > keptFor })
 	w.masters = append(w.masters, m)
 	w.all = list(w.masters)
-	w.doubted = time.Time{}
+	w.blind, w.doubted = false, time.Time{}
 }
 
 // Works reports whether a look has ever succeeded.

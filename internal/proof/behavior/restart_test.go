@@ -80,6 +80,29 @@ func TestSingleTryFailsAfterARestart(t *testing.T) {
 	}
 }
 
+func TestShortDeadlineTellsTheRestOfThePause(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		useAndRestart(w)
+		err := within(w, 6*time.Second, w.NewMutex().Lock)
+		w.WantErr(err, context.DeadlineExceeded, redlatch.ErrNoQuorum)
+		if left := pool.QuarantineLeft(err); left != 2*time.Second {
+			w.Errorf("got %q with %v left, want 2s", err, left)
+		}
+	})
+}
+
+func TestLongRetryDelayDoesNotProlongAPause(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		const expiry = 20 * time.Second // so that the waiting call asks during the pause
+		w.Lock(locktest.LongExpiry...)
+		g := w.StartLock(w.NewMutex(locktest.WithRetryDelay(time.Minute), redlatch.WithExpiry(expiry)))
+		time.Sleep(time.Second)
+		w.LoseData(w.Nodes)
+		wantPause(w, expiry, func() { <-g.Done })
+		w.Must(g.Err)
+	})
+}
+
 func TestLengthOfThePause(t *testing.T) {
 	for _, test := range []struct {
 		option redlatch.Option
