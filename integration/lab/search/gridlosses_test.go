@@ -37,6 +37,5 @@ var acceptedLosses = map[string][]acceptedLoss{
 		{"/empty/.*/leader", leaderless, 9, restartPause},
 		{"/failover/(Lock|Do)/(quiet|busy|idle|generated)", lockWait, 5200, failoverPause},
 		{"/failover/Lock/recurring", lockWait, 2700, failoverPause},
-		{"/failover3/Do/hundreds", lockWait, 250, failoverPause},
 	},
 }
