@@ -260,7 +260,7 @@ func TestUnlockErrors(t *testing.T) {
 		const gone = "redsync: failed to unlock, lock was already expired"
 		w.wantShape(err, gone+"; "+gone+"; "+gone)
 
-		m = w.lock()
+		m = w.lock(noPause)
 		synctest.Wait()
 		for _, node := range w.nodes {
 			node.Clear()
