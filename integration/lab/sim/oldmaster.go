@@ -79,3 +79,14 @@ var errReadOnly = errors.Join(&pool.ServerError{Message: "READONLY You can't wri
 func (s *server) refusesAsReplica(t time.Duration, script string, args []any) bool {
 	return script != "check" || s.find(lockIndex(args[3]), t).value != args[4] || len(args) > 5 // a check that lengthens
 }
+
+// strandsOwnKey reports whether a node has the key of an earlier round of t in the given period, after an old master may have
+// answered the release. The release of a value that can recur is never repeated, so that key stays until it expires.
+func (j *judge) strandsOwnKey(t *try, node int, from, to time.Duration) bool {
+	old := j.world.oldMasters[node]
+	if old == nil || !t.mutex.client.spec.oneValue || len(t.rounds) == 0 {
+		return false
+	}
+	servedMeanwhile := old.fault.at < from && t.rounds[0].start < old.demotedAt()
+	return servedMeanwhile && !j.world.servers[node].wasFree(t.mutex.lock, "", from, to)
+}

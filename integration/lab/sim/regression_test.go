@@ -101,3 +101,6 @@ func TestSkippedNodeBelongsToItsRound(t *testing.T) {
 
 // A try whose look a proxy had rejected was sent again although its context had ended, and the call waited for that answer too.
 func TestNoSecondSendingAfterTheContext(t *testing.T) { checkSeed(t, 37096, "") }
+
+// The new master sets the key of a call with one value, and the old master answers the release.
+func TestOwnKeyBesideAnOldMaster(t *testing.T) { checkSeed(t, 10000000009576, "") }
