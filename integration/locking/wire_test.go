@@ -92,7 +92,7 @@ func TestOneServerStoresOnlyTheLock(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := admin.Commands(t, s)
-		if want := (counts{"set": 1, "evalsha": 2, "get": 1, "zrange": 1, "del": 1}); !maps.Equal(got, want) {
+		if want := (counts{"set": 1, "eval": 1, "evalsha": 1, "get": 1, "zrange": 1, "del": 1}); !maps.Equal(got, want) { // a first try sends its whole script
 			t.Errorf("got the commands %v, want %v", got, want)
 		}
 
