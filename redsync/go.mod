@@ -9,4 +9,6 @@ require (
 
 require github.com/gomodule/redigo v1.9.3
 
+require github.com/petermattis/goid v0.0.0-20261202000921-637b57f4e54c
+
 replace github.com/redlatch/redlatch => ../

@@ -1,6 +1,7 @@
 package redsync
 
 import (
+	"github.com/petermattis/goid"
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/nilable"
@@ -54,6 +55,7 @@ func (r *Redsync) defaults(m *redlatch.Mutex) {
 	settings := dropin.Of(m).Settings
 	*settings = dropin.Defaults()
 	settings.Served = r.handoffs.served
+	settings.Goroutine = goid.Get
 }
 
 // nodeOf returns p if it implements pool.Pool. Otherwise it returns a node that uses the connections of p.

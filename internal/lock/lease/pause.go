@@ -21,9 +21,9 @@ func (s *Terms) Pause() time.Duration {
 	return min(s.Expiry, restart.MaxPause)
 }
 
-// MayExpireInPause reports whether the lock can run out while its holder pauses for a second lock. A pause takes at most about
-// half of a longer expiry. A native call may wait for ever even without a pause, so its caller needs a deadline in any case.
-func (s *Terms) MayExpireInPause() bool { return s.IsDropIn() && s.Expiry <= 2*restart.MaxPause }
+// SparesOuterLocks reports whether a call waits for no pause while its goroutine holds another such lock. A native call may wait
+// for ever even without a pause, so its caller needs a deadline in any case.
+func (s *Terms) SparesOuterLocks() bool { return s.Redsync.Goroutine != nil && s.Pause() > 0 }
 
 // watchful reports whether the holder relies on package restart even if its process is new.
 func (s *Terms) watchful() bool { return s.Redsync.Watchful && s.Pause() > 0 }

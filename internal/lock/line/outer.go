@@ -1,92 +1,109 @@
 package line
 
 import (
-	"maps"
+	"context"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/lock/restart"
 )
 
-// A lock of the drop-in is not renewed, and its holder may call Lock for a second one. With redsync's default tries, that call
-// returns well before the outer lock expires, whereas the pause of a server lasts longer. A call cannot tell which locks belong
-// to its goroutine. But it blocks that goroutine, so a lock that is released or extended in time cannot be at risk.
+// This file finds the nested calls of the drop-in. Its locks are not renewed, and redsync's default tries end well before an
+// outer lock does. The pause of a server would outlast that lock, so a nested call does not wait for it.
 
-// A pause leaves 1/reserveShare of the expiry for the work under an outer lock.
-const reserveShare = 2
+// These limits bound the memory and the time that a program spends on locks which it lets expire.
+const (
+	maxOuterExpiry = 2 * restart.MaxPause // a pause takes at most about half of a longer expiry
+	maxOuterLocks  = 16                   // for each goroutine; the oldest ones are forgotten
+	minSweep       = 64                   // so many goroutines are not worth a sweep
+)
 
-// outerLocks contains the locks of the drop-in that have not been released. The zero value is ready for use.
-type outerLocks struct {
-	mu      sync.Mutex
-	locks   map[holding]outerLock // guarded by mu
-	sweepAt int                   // the size at which the expired locks are removed; guarded by mu
-}
-
-// A holding identifies one acquisition of a lock.
-type holding struct{ name, value string }
+// A goroutine is a result of dropin.Settings.Goroutine. The drop-in's Lock has no context that could name an outer lock. Nor can
+// every lock of the process count as one, because a busy process would then never pause.
+type goroutine int64
 
 // An outerLock has no pointer to its lease, which would keep the Redis client of a forgotten lock alive.
 type outerLock struct {
-	acquired time.Time
-	until    time.Time // by the clock of the lock's machine
-	expiry   time.Duration
+	name     string
+	until    atomic.Pointer[time.Time]
+	released atomic.Bool
 }
 
-// Track records the state of a lock that was just acquired or extended, or whose release has begun.
-func (l *Line) Track(lock *lease.Lock, held *lease.Lease) {
-	if lock.MayExpireInPause() {
-		l.clients[0].outer.track(holding{lock.Key, held.Value()}, held)
+// setUntil records the validity of a lease.
+func (o *outerLock) setUntil(held *lease.Lease) {
+	until := held.Until().Time()
+	o.until.Store(&until)
+}
+
+// over reports whether the lock was released, or has expired.
+func (o *outerLock) over() bool { return o.released.Load() || time.Until(*o.until.Load()) <= 0 }
+
+// outerLocks contains the locks of the drop-in that each goroutine has acquired. The zero value is ready for use.
+type outerLocks struct {
+	mu      sync.Mutex
+	locks   map[goroutine][]*outerLock // guarded by mu
+	sweepAt int                        // the size of locks at which add looks for goroutines without a lock; guarded by mu
+}
+
+// acquireNestable implements TryOrWait for the drop-in.
+//
+// Exclusion: an outer lock that expires during a pause would get a second holder, although the servers may have lost nothing.
+func (l *Line) acquireNestable(ctx context.Context, lock *lease.Lock, budget Budget) AcquireResult {
+	all := &l.clients[0].outer
+	caller := goroutine(lock.Redsync.Goroutine())
+	budget.nested = all.endsWithin(restart.Patience(lock.Pause()), caller, lock.Key)
+	result := l.acquire(ctx, lock, budget)
+	if result.Failure == nil && lock.Expiry <= maxOuterExpiry {
+		result.outer = &outerLock{name: lock.Key}
+		result.outer.setUntil(result.Lease)
+		all.add(caller, result.outer)
+	}
+	return result
+}
+
+// RecordExtension must be called after an extension of the lock.
+func (h HeldLock) RecordExtension() {
+	if h.outer != nil {
+		h.outer.setUntil(h.Lease)
 	}
 }
 
-// pauseLimit returns until when a call that has begun at the given time may outwait a pause. The zero time means no limit.
-func (l *Line) pauseLimit(lock *lease.Lock, began time.Time) time.Time {
-	if !lock.IsDropIn() {
-		return time.Time{}
-	}
-	return l.clients[0].outer.pauseLimit(lock, began)
-}
-
-func (o *outerLocks) track(key holding, held *lease.Lease) {
+// endsWithin reports whether g holds a lock that expires within d. A lock with the given name does not count, because a goroutine
+// that asks for its own lock waits for that expiry.
+func (o *outerLocks) endsWithin(d time.Duration, g goroutine, except string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if held.Ended() { // read under mu, so that a concurrent extension does not bring a released lock back
-		delete(o.locks, key)
-		return
-	}
-	o.makeRoom(held.Since())
-	outer, extended := o.locks[key]
-	if !extended {
-		outer.acquired = time.Now()
-	}
-	outer.until = held.Until().Time()
-	outer.expiry = held.Terms().Expiry
-	o.locks[key] = outer
+	return slices.ContainsFunc(o.locks[g], func(outer *outerLock) bool {
+		return outer.name != except && !outer.over() && time.Until(*outer.until.Load()) < d
+	})
 }
 
-// makeRoom forgets the locks that were left to expire, whenever the number of locks has doubled. The caller holds mu.
-func (o *outerLocks) makeRoom(now time.Time) {
-	if len(o.locks) < o.sweepAt {
-		return
-	}
-	if o.locks == nil {
-		o.locks = make(map[holding]outerLock)
-	}
-	maps.DeleteFunc(o.locks, func(_ holding, outer outerLock) bool { return !outer.until.After(now) })
-	o.sweepAt = 2*len(o.locks) + 1
-}
-
-func (o *outerLocks) pauseLimit(inner *lease.Lock, began time.Time) (limit time.Time) {
-	machineNow, now := inner.Machine.Now(), time.Now()
+// add records that g has acquired a lock.
+func (o *outerLocks) add(g goroutine, acquired *outerLock) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for key, outer := range o.locks {
-		left := outer.until.Sub(machineNow)
-		if key.name == inner.Key || outer.acquired.After(began) || left <= 0 {
-			continue
+	if len(o.locks) >= o.sweepAt {
+		o.sweep()
+	}
+	held := slices.DeleteFunc(o.locks[g], (*outerLock).over)
+	if len(held) == maxOuterLocks {
+		held = slices.Delete(held, 0, 1)
+	}
+	o.locks[g] = append(held, acquired)
+}
+
+// sweep forgets the goroutines that hold no lock. It builds a new map, because a map does not shrink after a peak. The caller
+// holds mu.
+func (o *outerLocks) sweep() {
+	kept := make(map[goroutine][]*outerLock)
+	for g, locks := range o.locks {
+		if held := slices.DeleteFunc(locks, (*outerLock).over); len(held) > 0 {
+			kept[g] = held
 		}
-		reserve := min(outer.expiry, inner.Pause()) / reserveShare
-		limit = earliest(limit, now.Add(left-reserve))
 	}
-	return limit
+	o.locks = kept
+	o.sweepAt = max(2*len(kept), minSweep)
 }

@@ -1,20 +1,38 @@
 package line
 
 import (
-	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
-func TestLocksThatAreLeftToExpireDoNotPileUp(t *testing.T) {
-	const valid = 100 // the number of locks that are valid at a time
-	var o outerLocks
-	for i := range 100 * valid {
-		now := time.Unix(int64(i), 0)
-		o.makeRoom(now)
-		o.locks[holding{name: strconv.Itoa(i)}] = outerLock{until: now.Add(valid * time.Second)}
-		if got, least := len(o.locks), min(i+1, valid); got < least || got > 2*valid {
-			t.Fatalf("after %d locks: got %d entries, want %d to %d", i+1, got, least, 2*valid)
+func expiringIn(d time.Duration) *outerLock {
+	until := time.Now().Add(d)
+	lock := new(outerLock)
+	lock.until.Store(&until)
+	return lock
+}
+
+func TestGoroutinesThatLetLocksExpireDoNotPileUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const valid = 100 // the number of locks that are valid at a time
+		var o outerLocks
+		for i := range 100 * valid {
+			o.add(goroutine(i), expiringIn(valid*time.Second))
+			if got, least := len(o.locks), min(i+1, valid); got < least || got > 2*valid {
+				t.Fatalf("after %d locks: got %d goroutines, want %d to %d", i+1, got, least, 2*valid)
+			}
+			time.Sleep(time.Second)
 		}
+	})
+}
+
+func TestLocksOfOneGoroutineDoNotPileUp(t *testing.T) {
+	var o outerLocks
+	for range 1000 {
+		o.add(1, expiringIn(time.Hour))
+	}
+	if got := len(o.locks[1]); got != maxOuterLocks {
+		t.Errorf("got %d locks, want %d", got, maxOuterLocks)
 	}
 }

@@ -41,44 +41,10 @@ func (p serverPause) nextTry() time.Time {
 // moves to another queue of its process, where it stays after the pause.
 func (w *waiter) stepAside(ctx context.Context) {
 	w.leaveNodes(ctx)
-	if !w.rules.Paused {
-		w.changeQueue(ctx, true)
+	if w.rules.Paused {
+		return
 	}
-}
-
-// spareOuterLocks ends the wait for a pause that would use up a lock which the goroutine may hold. Like a call with a short
-// deadline, the call then goes on after a failover, and fails after a restart. The result tells when to call spareOuterLocks
-// again, and is zero if there is no need.
-//
-// Exclusion: otherwise, the outer lock would get a second holder, although the servers may have lost nothing.
-func (w *waiter) spareOuterLocks(ctx context.Context) (again time.Time) {
-	if !w.call.pause.lasts() {
-		return time.Time{}
-	}
-	limit := w.line.pauseLimit(w.call.lock, w.rules.Span.since)
-	switch {
-	case limit.IsZero(), time.Now().Before(limit):
-		return limit
-	case w.call.patientUntil.IsZero(): // the pause applies to all calls
-		w.tries.stop()
-	default:
-		w.call.losePatience()
-		w.tries.resume()
-		w.stepBack(ctx)
-	}
-	return time.Time{}
-}
-
-// stepBack undoes the move of [waiter.stepAside], so that the goroutine does not wait behind the calls that still pause.
-func (w *waiter) stepBack(ctx context.Context) {
-	if w.rules.Paused && w.membership.inQueue() {
-		w.changeQueue(ctx, false)
-	}
-}
-
-// changeQueue moves the goroutine to the queue of the paused calls of its process, or to that of the others.
-func (w *waiter) changeQueue(ctx context.Context, paused bool) {
 	w.leaveProcess()
-	w.rules.Paused = paused
+	w.rules.Paused = true
 	w.membership.enter(ctx, "")
 }

@@ -63,12 +63,6 @@ func (t *tries) schedule(sends bool) time.Time {
 	return earliest(t.due, t.until)
 }
 
-// resume makes a try due at the end of the pause, which was cut short. That try does not count.
-func (t *tries) resume() { t.due = t.pause.end }
-
-// stop makes the next try the last one, and lets it be due now.
-func (t *tries) stop() { t.until = time.Now() }
-
 // observable reports whether the user can tell how many tries there were. Otherwise, tries without a request are left out.
 func (t *tries) observable() bool { return t.rules.Tries != math.MaxInt || t.rules.CustomDelays }
 

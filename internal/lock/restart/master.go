@@ -17,6 +17,9 @@ const (
 	coarseness = 2 * time.Second
 )
 
+// Patience returns how much time a call with the given [Call.Pause] needs to outwait a whole pause after a failover.
+func Patience(pause time.Duration) time.Duration { return patientShare * (overlap + pause) }
+
 // A master is a server under one [pool.Answer.Server].
 type master struct {
 	id, run  string

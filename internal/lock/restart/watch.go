@@ -37,7 +37,7 @@ const (
 // A Call describes the call that an acquire belongs to.
 type Call struct {
 	Pause        time.Duration // the expiry of the lock, at most MaxPause; 0 if the call does not look
-	PatientUntil time.Time     // until when the call can wait; zero for a single try
+	PatientUntil time.Time     // until when the call can wait; zero if it waits for no pause
 }
 
 // A Watch contains what one client has seen. The client can have several masters. The zero value is ready for use, and is safe
