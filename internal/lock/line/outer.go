@@ -11,8 +11,8 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/restart"
 )
 
-// This file finds the nested calls of the drop-in. Its locks are not renewed, and redsync's default tries end well before an
-// outer lock does. The pause of a server would outlast that lock, so a nested call does not wait for it.
+// This file finds the nested calls of the drop-in. Its locks are not renewed, so the pause of a server would outlast the outer
+// lock. A nested call therefore goes on after a failover, and fails after a restart.
 
 // These limits bound the memory and the time that a program spends on locks which it lets expire.
 const (
@@ -27,9 +27,10 @@ type goroutine int64
 
 // An outerLock has no pointer to its lease, which would keep the Redis client of a forgotten lock alive.
 type outerLock struct {
-	name     string
-	until    atomic.Pointer[time.Time]
-	released atomic.Bool
+	name  string
+	owner goroutine
+	until atomic.Pointer[time.Time]
+	safe  atomic.Bool // the lock was released, or another goroutine keeps it valid
 }
 
 // setUntil records the validity of a lease.
@@ -38,8 +39,8 @@ func (o *outerLock) setUntil(held *lease.Lease) {
 	o.until.Store(&until)
 }
 
-// over reports whether the lock was released, or has expired.
-func (o *outerLock) over() bool { return o.released.Load() || time.Until(*o.until.Load()) <= 0 }
+// over reports whether a pause of the owner can no longer make the lock expire.
+func (o *outerLock) over() bool { return o.safe.Load() || time.Until(*o.until.Load()) <= 0 }
 
 // outerLocks contains the locks of the drop-in that each goroutine has acquired. The zero value is ready for use.
 type outerLocks struct {
@@ -57,17 +58,21 @@ func (l *Line) acquireNestable(ctx context.Context, lock *lease.Lock, budget Bud
 	budget.nested = all.endsWithin(restart.Patience(lock.Pause()), caller, lock.Key)
 	result := l.acquire(ctx, lock, budget)
 	if result.Failure == nil && lock.Expiry <= maxOuterExpiry {
-		result.outer = &outerLock{name: lock.Key}
+		result.outer = &outerLock{name: lock.Key, owner: caller}
 		result.outer.setUntil(result.Lease)
-		all.add(caller, result.outer)
+		all.add(result.outer)
 	}
 	return result
 }
 
 // RecordExtension must be called after an extension of the lock.
 func (h HeldLock) RecordExtension() {
-	if h.outer != nil {
+	switch {
+	case h.outer == nil:
+	case h.outer.owner == goroutine(h.Lease.Terms().Redsync.Goroutine()):
 		h.outer.setUntil(h.Lease)
+	default:
+		h.outer.safe.Store(true)
 	}
 }
 
@@ -81,18 +86,18 @@ func (o *outerLocks) endsWithin(d time.Duration, g goroutine, except string) boo
 	})
 }
 
-// add records that g has acquired a lock.
-func (o *outerLocks) add(g goroutine, acquired *outerLock) {
+// add records a new lock.
+func (o *outerLocks) add(acquired *outerLock) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if len(o.locks) >= o.sweepAt {
 		o.sweep()
 	}
-	held := slices.DeleteFunc(o.locks[g], (*outerLock).over)
+	held := slices.DeleteFunc(o.locks[acquired.owner], (*outerLock).over)
 	if len(held) == maxOuterLocks {
 		held = slices.Delete(held, 0, 1)
 	}
-	o.locks[g] = append(held, acquired)
+	o.locks[acquired.owner] = append(held, acquired)
 }
 
 // sweep forgets the goroutines that hold no lock. It builds a new map, because a map does not shrink after a peak. The caller

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-func expiringIn(d time.Duration) *outerLock {
-	until := time.Now().Add(d)
-	lock := new(outerLock)
+func lockOf(owner goroutine, valid time.Duration) *outerLock {
+	until := time.Now().Add(valid)
+	lock := &outerLock{owner: owner}
 	lock.until.Store(&until)
 	return lock
 }
@@ -18,7 +18,7 @@ func TestGoroutinesThatLetLocksExpireDoNotPileUp(t *testing.T) {
 		const valid = 100 // the number of locks that are valid at a time
 		var o outerLocks
 		for i := range 100 * valid {
-			o.add(goroutine(i), expiringIn(valid*time.Second))
+			o.add(lockOf(goroutine(i), valid*time.Second))
 			if got, least := len(o.locks), min(i+1, valid); got < least || got > 2*valid {
 				t.Fatalf("after %d locks: got %d goroutines, want %d to %d", i+1, got, least, 2*valid)
 			}
@@ -30,7 +30,7 @@ func TestGoroutinesThatLetLocksExpireDoNotPileUp(t *testing.T) {
 func TestLocksOfOneGoroutineDoNotPileUp(t *testing.T) {
 	var o outerLocks
 	for range 1000 {
-		o.add(1, expiringIn(time.Hour))
+		o.add(lockOf(1, time.Hour))
 	}
 	if got := len(o.locks[1]); got != maxOuterLocks {
 		t.Errorf("got %d locks, want %d", got, maxOuterLocks)

@@ -63,6 +63,9 @@ func (t *tries) schedule(sends bool) time.Time {
 	return earliest(t.due, t.until)
 }
 
+// keepOne makes the next try the last one.
+func (t *tries) keepOne() { t.current = max(t.current, t.rules.Tries-1) }
+
 // observable reports whether the user can tell how many tries there were. Otherwise, tries without a request are left out.
 func (t *tries) observable() bool { return t.rules.Tries != math.MaxInt || t.rules.CustomDelays }
 

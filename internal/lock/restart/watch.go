@@ -38,6 +38,7 @@ const (
 type Call struct {
 	Pause        time.Duration // the expiry of the lock, at most MaxPause; 0 if the call does not look
 	PatientUntil time.Time     // until when the call can wait; zero if it waits for no pause
+	Nested       bool          // the goroutine holds another lock, which a pause would use up
 }
 
 // A Watch contains what one client has seen. The client can have several masters. The zero value is ready for use, and is safe

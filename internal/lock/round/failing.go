@@ -35,12 +35,15 @@ func (r *Round) waitOnlyForPeers() {
 	r.timer.Reset(min(max(waited, minRecoveryWait), r.q.Limits.Timeout-waited))
 }
 
-// outlastsPause reports whether the pause of a node has ended while the try has waited for silent nodes. The next try of the
-// call may then do without them.
-func (r *Round) outlastsPause(t *Tally) bool {
-	return r.q.Retries && slices.ContainsFunc(t.Errs, func(err error) bool {
+// pauseEndsWait reports whether a try stops waiting for silent nodes because another node pauses. A nested call has no time for
+// that wait. For other calls, the pause must have ended, so that the next try may do without the silent nodes.
+func (r *Round) pauseEndsWait(t *Tally) bool {
+	return slices.ContainsFunc(t.Errs, func(err error) bool {
 		pause := restart.PauseOf(err)
-		return pause != nil && pause.Rest() == 0
+		if pause == nil {
+			return false
+		}
+		return r.q.Call.Nested || r.q.Retries && pause.Rest() == 0
 	})
 }
 

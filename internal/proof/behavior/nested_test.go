@@ -8,10 +8,13 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/memory"
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // These tests play a goroutine that holds a lock of the drop-in, and meets a pause when it asks for a second one.
+
+const longestRetryDelay = 250 * time.Millisecond
 
 var dropInKinds = []string{"drop-in", "two tries", "generated value"}
 
@@ -72,20 +75,56 @@ func TestNestedCallDoesNotWaitForAHungServerAfterAFailover(t *testing.T) {
 	})
 }
 
-func TestNestedCallFailsInTimeAfterARestart(t *testing.T) {
+// restartUnderOuterLock acquires an outer lock through another Locker, and then restarts the given nodes.
+func restartUnderOuterLock(w *locktest.World, nodes []*memory.Node) {
+	time.Sleep(200 * time.Millisecond) // outside the gaps of the drop-in
+	lockOuter(w, redlatch.New(w.Pools(w.All()...)...))
+	w.LoseData(nodes)
+}
+
+func TestNestedCallFailsAfterOneDelayInARestart(t *testing.T) {
 	for _, kind := range dropInKinds {
-		t.Run(kind, func(t *testing.T) {
-			locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-				time.Sleep(200 * time.Millisecond) // outside the gaps of the drop-in
-				outer := lockOuter(w, redlatch.New(w.Pools(w.All()...)...))
-				w.LoseData(w.Nodes)
-				err := w.NewMutex(lockKinds[kind]...).Lock(w.Context())
-				w.WantErr(err, redlatch.ErrNoQuorum, pool.ErrQuarantined)
-				wantValid(w, outer)
-				w.WantNoKeys()
+		for _, work := range []time.Duration{0, 5 * time.Second} {
+			t.Run(kind+"/"+work.String(), func(t *testing.T) {
+				locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+					restartUnderOuterLock(w, w.Nodes)
+					time.Sleep(work)
+					start := time.Now()
+					w.WantErr(w.NewMutex(lockKinds[kind]...).Lock(w.Context()), redlatch.ErrNoQuorum, pool.ErrQuarantined)
+					if took := time.Since(start); took == 0 || took > longestRetryDelay {
+						w.Errorf("the call took %v, want one retry delay", took)
+					}
+					w.WantNoKeys()
+				})
 			})
-		})
+		}
 	}
+}
+
+func TestNestedCallDoesNotWaitForAHungServerAfterARestart(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		restartUnderOuterLock(w, w.Nodes[:1])
+		w.Faulty[2].Hang()
+		w.WantWithin(2*time.Second, func() { w.WantErr(w.NewMutex(locktest.DropIn).Lock(w.Context()), redlatch.ErrNoQuorum) })
+		w.Faulty[2].Resume()
+	})
+}
+
+func TestCallsBehindANestedOneKeepTheirTries(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		restartUnderOuterLock(w, w.Nodes)
+		var others sync.WaitGroup
+		for range 7 {
+			others.Go(func() {
+				time.Sleep(time.Millisecond)
+				m := w.Lock(locktest.DropIn)
+				time.Sleep(300 * time.Millisecond)
+				w.Must(m.Unlock(w.Context()))
+			})
+		}
+		w.WantErr(w.NewMutex(locktest.DropIn).Lock(w.Context()), redlatch.ErrNoQuorum)
+		others.Wait()
+	})
 }
 
 func TestOtherLocksDoNotShortenThePause(t *testing.T) {
@@ -95,6 +134,12 @@ func TestOtherLocksDoNotShortenThePause(t *testing.T) {
 			outer := lockOuter(w, w.Locker)
 			var other sync.WaitGroup
 			other.Go(func() { w.Must(outer.Unlock(w.Context())) })
+			other.Wait()
+		},
+		"extended by another goroutine": func(w *locktest.World) {
+			outer := lockOuter(w, w.Locker)
+			var other sync.WaitGroup
+			other.Go(func() { w.Must(outer.Extend(w.Context())) })
 			other.Wait()
 		},
 		"held by another goroutine": func(w *locktest.World) {
