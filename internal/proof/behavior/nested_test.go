@@ -41,6 +41,7 @@ func TestNestedCallGoesOnAfterAFailover(t *testing.T) {
 				for range extensions {
 					time.Sleep(5 * time.Second)
 					w.Must(outer.Extend(w.Context()))
+					w.Must(w.Lock().Unlock(w.Context())) // an idle client would not pause in any case
 				}
 				failOver()
 				w.WantDuration(0, func() { w.Must(w.Lock(lockKinds[kind]...).Unlock(w.Context())) })
@@ -152,6 +153,11 @@ func TestOtherLocksDoNotShortenThePause(t *testing.T) {
 			time.Sleep(locktest.Expiry)
 		},
 		"long expiry": func(w *locktest.World) { lockOuter(w, w.Locker, redlatch.WithExpiry(20*time.Second)) },
+		"expiry too long to track": func(w *locktest.World) {
+			lockOuter(w, w.Locker, redlatch.WithExpiry(time.Hour), redlatch.WithDriftFactor(0))
+			time.Sleep(time.Hour - time.Second)
+			w.Must(w.Lock().Unlock(w.Context())) // an idle client would not pause in any case
+		},
 		"same name": func(w *locktest.World) {
 			w.Lock(locktest.DropIn)
 			w.Evict(0)
