@@ -6,8 +6,8 @@ require (
 	github.com/alicebob/miniredis/v2 v2.40.0
 	github.com/creack/pty v1.1.24
 	github.com/redis/go-redis/v9 v9.22.0
-	github.com/redlatch/redlatch v0.0.0-20270105155042-b12115a57d10
-	github.com/redlatch/redlatch/pool/goredis v0.0.0-20270105155042-b12115a57d10
+	github.com/redlatch/redlatch v0.0.0-20270105174030-b33879caf3c2
+	github.com/redlatch/redlatch/pool/goredis v0.0.0-20270105174030-b33879caf3c2
 	github.com/spf13/cobra v1.10.2
 	github.com/spf13/pflag v1.0.9
 	golang.org/x/sys v0.38.0

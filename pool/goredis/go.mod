@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/go-redis/v9 v9.0.0
-	github.com/redlatch/redlatch v0.0.0-20270105155042-b12115a57d10
+	github.com/redlatch/redlatch v0.0.0-20270105174030-b33879caf3c2
 )
 
 require (
