@@ -8,7 +8,7 @@ import (
 
 // look tests [pool.Request.Look]. A node may ignore that field, but must then serve the Acquire.
 func (c conformance) look(t *testing.T) {
-	const name = "pooltest:look"
+	name := c.name(t, "first")
 	release := pool.Request{Op: pool.Release, Name: name, Value: "first"}
 	for _, acquire := range []pool.Request{{}, {Explain: true}, {Wait: true}} {
 		acquire.Op, acquire.Name, acquire.Value, acquire.Look = pool.Acquire, name, "first", pool.AnyServer
