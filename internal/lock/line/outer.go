@@ -55,7 +55,9 @@ type outerLocks struct {
 func (l *Line) acquireNestable(ctx context.Context, lock *lease.Lock, budget Budget) AcquireResult {
 	all := &l.clients[0].outer
 	caller := goroutine(lock.Redsync.Goroutine())
-	budget.nested = all.endsWithin(restart.Patience(lock.Pause()), caller, lock.Key)
+	if end := all.firstEnd(caller, lock.Key); !end.IsZero() && time.Until(end) < restart.Patience(lock.Pause()) {
+		budget.nestedUntil = end.Add(-time.Until(end) / 2) // the other half is for the work
+	}
 	result := l.acquire(ctx, lock, budget)
 	if result.Failure == nil && lock.Expiry <= maxOuterExpiry {
 		result.outer = &outerLock{name: lock.Key, owner: caller}
@@ -65,7 +67,7 @@ func (l *Line) acquireNestable(ctx context.Context, lock *lease.Lock, budget Bud
 	return result
 }
 
-// RecordExtension must be called after an extension of the lock.
+// RecordExtension must be called after a successful extension of the lock.
 func (h HeldLock) RecordExtension() {
 	switch {
 	case h.outer == nil:
@@ -76,14 +78,17 @@ func (h HeldLock) RecordExtension() {
 	}
 }
 
-// endsWithin reports whether g holds a lock that expires within d. A lock with the given name does not count, because a goroutine
-// that asks for its own lock waits for that expiry.
-func (o *outerLocks) endsWithin(d time.Duration, g goroutine, except string) bool {
+// firstEnd returns when the first lock of g expires, or the zero time. A lock with the given name does not count, because a
+// goroutine that asks for its own lock waits for that expiry.
+func (o *outerLocks) firstEnd(g goroutine, except string) (end time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return slices.ContainsFunc(o.locks[g], func(outer *outerLock) bool {
-		return outer.name != except && !outer.over() && time.Until(*outer.until.Load()) < d
-	})
+	for _, outer := range o.locks[g] {
+		if outer.name != except && !outer.over() {
+			end = earliest(end, *outer.until.Load())
+		}
+	}
+	return end
 }
 
 // add records a new lock.

@@ -38,8 +38,14 @@ const (
 type Call struct {
 	Pause        time.Duration // the expiry of the lock, at most MaxPause; 0 if the call does not look
 	PatientUntil time.Time     // until when the call can wait; zero if it waits for no pause
-	Nested       bool          // the goroutine holds another lock, which a pause would use up
+
+	// NestedUntil is zero unless the goroutine holds another lock, which a pause would use up. Until that time, the call still
+	// waits for slow or failing servers that could complete a quorum without the paused ones.
+	NestedUntil time.Time
 }
+
+// Overdue reports whether the call is nested, and its NestedUntil has passed.
+func (c Call) Overdue() bool { return !c.NestedUntil.IsZero() && time.Now().After(c.NestedUntil) }
 
 // A Watch contains what one client has seen. The client can have several masters. The zero value is ready for use, and is safe
 // for concurrent use.

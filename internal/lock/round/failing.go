@@ -35,15 +35,15 @@ func (r *Round) waitOnlyForPeers() {
 	r.timer.Reset(min(max(waited, minRecoveryWait), r.q.Limits.Timeout-waited))
 }
 
-// pauseEndsWait reports whether a try stops waiting for silent nodes because another node pauses. A nested call has no time for
-// that wait. For other calls, the pause must have ended, so that the next try may do without the silent nodes.
+// pauseEndsWait reports whether a try stops waiting for silent nodes because another node pauses. A nested call has limited time
+// for that wait. For other calls, the pause must have ended, so that the next try may do without the silent nodes.
 func (r *Round) pauseEndsWait(t *Tally) bool {
 	return slices.ContainsFunc(t.Errs, func(err error) bool {
 		pause := restart.PauseOf(err)
 		if pause == nil {
 			return false
 		}
-		return r.q.Call.Nested || r.q.Retries && pause.Rest() == 0
+		return r.q.Call.Overdue() || r.q.Retries && pause.Rest() == 0
 	})
 }
 

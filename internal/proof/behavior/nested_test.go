@@ -102,13 +102,26 @@ func TestNestedCallFailsAfterOneDelayInARestart(t *testing.T) {
 	}
 }
 
-func TestNestedCallDoesNotWaitForAHungServerAfterARestart(t *testing.T) {
+func TestNestedCallFailsInTimeBesideAHungAndARestartedServer(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		restartUnderOuterLock(w, w.Nodes[:1])
 		w.Faulty[2].Hang()
-		w.WantWithin(2*time.Second, func() { w.WantErr(w.NewMutex(locktest.DropIn).Lock(w.Context()), redlatch.ErrNoQuorum) })
+		w.WantWithin(6*time.Second, func() { w.WantErr(w.NewMutex(locktest.DropIn).Lock(w.Context()), redlatch.ErrNoQuorum) })
 		w.Faulty[2].Resume()
 	})
+}
+
+func TestNestedCallWaitsForASlowServerBesideARestartedOne(t *testing.T) {
+	for _, heldFor := range []time.Duration{0, 2 * time.Second} {
+		locktest.Run(t, 3, func(w *locktest.World) {
+			w.Take(1, 2)
+			time.AfterFunc(heldFor, func() { w.Evict(1, 2) })
+			restartUnderOuterLock(w, w.Nodes[:1])
+			w.Faulty[2].Hang()
+			time.AfterFunc(1300*time.Millisecond, w.Faulty[2].Resume)
+			w.Must(w.Lock(locktest.DropIn).Unlock(w.Context()))
+		})
+	}
 }
 
 func TestCallsBehindANestedOneKeepTheirTries(t *testing.T) {
