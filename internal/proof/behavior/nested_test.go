@@ -1,6 +1,7 @@
 package behavior_test
 
 import (
+	"errors"
 	"sync"
 	"testing"
 	"time"
@@ -122,6 +123,15 @@ func TestNestedCallWaitsForASlowServerBesideARestartedOne(t *testing.T) {
 			w.Must(w.Lock(locktest.DropIn).Unlock(w.Context()))
 		})
 	}
+}
+
+func TestNestedCallOutwaitsABriefOutageBesideARestartedServer(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		restartUnderOuterLock(w, w.Nodes[:1])
+		w.Faulty[2].Refuse(errors.New("connection refused"))
+		time.AfterFunc(time.Second, func() { w.Faulty[2].Refuse(nil) })
+		w.Must(w.Lock(locktest.DropIn).Unlock(w.Context()))
+	})
 }
 
 func TestCallsBehindANestedOneKeepTheirTries(t *testing.T) {
