@@ -12,7 +12,7 @@ import (
 )
 
 // This file finds the nested calls of the drop-in. Its locks are not renewed, so the pause of a server would outlast the outer
-// lock. A nested call therefore goes on after a failover, and fails after a restart.
+// lock. A nested call therefore goes on after a failover, and fails after a restart unless the other nodes form a quorum.
 
 // These limits bound the memory and the time that a program spends on locks which it lets expire.
 const (
