@@ -42,7 +42,7 @@ func (l *Locker) DoAll(ctx context.Context, names []string, fn func(context.Cont
 	ctx = orBackground(ctx)
 	g := l.newGroup(names, options)
 	if fn == nil {
-		return g.mutexes[0].failed(badConfig("the function is nil"))
+		return g.mutexes[0].failed(errNilFunction)
 	}
 	l.background.Begin() // so that Close waits for fn
 	defer l.background.End()
@@ -51,7 +51,7 @@ func (l *Locker) DoAll(ctx context.Context, names []string, fn func(context.Cont
 	if err := g.acquire(call); err != nil {
 		return err
 	}
-	c, err := newGroupContext(call.Work(), call, g.locks, g.mutexes[0].engine.WorkDelay())
+	c, err := newGroupContext(call.Work(), call, g.locks, g.mutexes[0].workDelay())
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (l *Locker) HoldAll(ctx context.Context, names []string, options ...Option)
 		if err := g.acquire(call); err != nil {
 			return nil, err
 		}
-		return newGroupContext(context.WithoutCancel(ctx), call, g.locks, g.mutexes[0].engine.WorkDelay())
+		return newGroupContext(context.WithoutCancel(ctx), call, g.locks, g.mutexes[0].workDelay())
 	})
 }
 
@@ -144,12 +144,15 @@ func (g *group) acquire(ctx context.Context) error {
 		if next.index == len(g.locks) {
 			return nil
 		}
-		if next.err != nil && (rest().Tries == 1 || errors.Is(next.err, ErrConfig) || ctx.Err() != nil) {
+		if next.err != nil && (rest().Tries == 1 || endsWait(next.err) || ctx.Err() != nil) {
 			return g.mutexes[next.index].reportFailure(ctx, start, false, next.err)
 		}
 		g.releaseFrom(ctx, next.index)
 	}
 }
+
+// endsWait reports whether no wait can help after a try has failed with err.
+func endsWait(err error) bool { return errors.Is(err, ErrConfig) && !errors.Is(err, errDataKey) }
 
 // budgetWithin returns the budget of a call for which limit is the rest of the maximum wait.
 func (m *Mutex) budgetWithin(limit time.Duration) line.Budget {
@@ -211,7 +214,7 @@ func (g *group) tryOne(ctx context.Context, i int, rest line.Budget) error {
 // keep begins to renew l, the lock with the index i.
 func (g *group) keep(ctx context.Context, i int, l *acquisition) {
 	g.locks[i] = new(renewedLock)
-	g.locks[i].start(ctx, l, 0)
+	g.locks[i].start(ctx, l, l.mutex.terms.Grace, 0)
 }
 
 // giveUp releases all locks of a call that has failed with the given miss.

@@ -28,11 +28,11 @@ import (
 // replaced faster than the delay, none of them begins its work.
 //
 // Calls return [ErrConfig] if d is shorter than the expiry, or if the client moves names between servers, as a Ring and a
-// MultiDBClient of go-redis do. [Mutex.Lock] and [Mutex.TryLock] also return ErrConfig, because they do not renew the lock.
+// MultiDBClient of go-redis do. [Mutex.Lock] and [Mutex.TryLock] also return ErrConfig.
 func WithStartDelay(d time.Duration) Option { return func(m *Mutex) { m.terms.StartDelay = d } }
 
 var (
-	errDelayOnMutex = badConfig("WithStartDelay needs a lock that is renewed, which a Mutex is not: use Do, Lead or Hold, or pass WithStartDelay(0)")
+	errDelayOnMutex = badConfig("WithStartDelay does not work with a Mutex: use Do, Lead or Hold, or pass WithStartDelay(0)")
 	errNotStarted   = errors.New("the start delay had not passed, so the work has not begun")
 )
 
@@ -48,9 +48,20 @@ func (m *Mutex) checkStartDelay() error {
 	return nil
 }
 
+// A delay is the time for which a call holds its lock before the work begins.
+type delay struct {
+	length   time.Duration
+	reported bool // hooks receive a Delaying event; false for the short delay on a new server
+}
+
+// workDelay returns the delay that the options and the servers require.
+func (m *Mutex) workDelay() delay {
+	return delay{length: m.engine.WorkDelay(), reported: m.terms.StartDelay > 0}
+}
+
 // waitForStart waits until the delay has passed. If the work must not begin, waitForStart releases the locks and returns
 // the error of the call.
-func (c *lockContext) waitForStart(delay time.Duration) (err error) {
+func (c *lockContext) waitForStart(d delay) (err error) {
 	l := c.locks[0].acquisition
 	var reasons []error
 	passed := false
@@ -60,10 +71,10 @@ func (c *lockContext) waitForStart(delay time.Duration) (err error) {
 			err = c.joinErrors(withoutNotReleased(c.end(false)), l.mutex.failed(reasons...))
 		}
 	}()
-	over := time.NewTimer(delay) // Exclusion: a step of the wall clock must not shorten the delay
+	over := time.NewTimer(d.length) // Exclusion: a step of the wall clock must not shorten the delay
 	defer over.Stop()
-	if l.mutex.terms.StartDelay > 0 { // the short delay on a new server has no event
-		e := Event{Kind: Delaying, Delay: delay}
+	if d.reported {
+		e := Event{Kind: Delaying, Delay: d.length}
 		e.setLock(l)
 		l.mutex.notify(c.call, e)
 	}

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"slices"
+
+	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/scope"
 )
 
 // Do acquires the lock with the given name, calls fn, and releases the lock when fn returns or panics. While fn runs, Do
@@ -18,15 +21,16 @@ import (
 //
 // After fn has run, the error can match one or more of these:
 //
-//	the error of fn  unchanged if nothing else has failed; it can be the ErrTaken of another lock
+//	the error of fn  unchanged if nothing else has failed, except that it never matches ErrTaken
 //	ErrLost          the lock was lost before fn returned
 //	ErrMaxHold       fn took longer than WithMaxHold allows
 //	ErrNotRetained   the servers have not confirmed WithMinHold
 //
 // Even after an error, fn may have finished its work.
 //
-// Locks are not reentrant, and fn must not call [Locker.Close]. [The reference] describes renewal, cancellation and the
-// release in detail.
+// Locks are not reentrant: a call for the same lock with the context of fn returns [ErrConfig]. With a context from
+// [context.WithoutCancel], the call waits for the release instead, so fn must not wait for that call. Nor must fn call
+// [Locker.Close]. [The reference] describes renewal, cancellation and the release in detail.
 //
 // [The reference]: https://github.com/redlatch/redlatch/blob/main/docs/reference.md#renewal-cancellation-and-release
 func (l *Locker) Do(ctx context.Context, name string, fn func(context.Context) error, options ...Option) error {
@@ -37,22 +41,32 @@ func (l *Locker) Do(ctx context.Context, name string, fn func(context.Context) e
 // do implements Do. It also returns the context of fn, or nil if the call has failed before the work could begin.
 func (m *Mutex) do(ctx context.Context, fn func(context.Context) error) (*lockContext, error) {
 	if fn == nil {
-		return nil, m.failed(badConfig("the function is nil"))
+		return nil, m.failed(errNilFunction)
 	}
 	// Count this call as running, so that a concurrent Close waits for it.
-	m.locker.background.Begin() // before m.obtain checks whether the Locker is closed
+	m.locker.background.Begin() // before m.enter checks whether the Locker is closed
 	defer m.locker.background.End()
 	call := m.locker.begin(ctx)
 	defer call.End()
-	l, err := m.obtain(call)
-	if err != nil {
-		return nil, err
-	}
-	c, err := newLockContext(call.Work(), call, l)
+	c, err := m.enter(call.Work(), call)
 	if err != nil {
 		return nil, err
 	}
 	return c, c.run(fn)
+}
+
+var errNilFunction = badConfig("the function is nil")
+
+// enter acquires the lock, and returns when the work may begin. The result is derived from the context work.
+func (m *Mutex) enter(work context.Context, call *scope.CallContext) (*lockContext, error) {
+	if m.terms.Redsync.Once {
+		return m.standBy(work, call)
+	}
+	l, err := m.obtain(call)
+	if err != nil {
+		return nil, err
+	}
+	return newLockContext(work, call, l, m.workDelay())
 }
 
 // run calls fn, and releases the lock.
@@ -67,6 +81,7 @@ func (c *lockContext) run(fn func(context.Context) error) (err error) {
 	if !c.isLost() {
 		err = fn(c)
 		c.failed = err != nil
+		err = lease.WithoutTaken(err)
 	}
 	returned = true
 	return err

@@ -87,11 +87,12 @@ var messages = map[EventKind]string{
 	Degraded:              "lock nodes fail, but a quorum is left",
 	ConfigurationConflict: "other clients use a conflicting configuration",
 	Delaying:              "lock acquired, waiting for the start delay",
+	Skipped:               "job has finished elsewhere",
 }
 
 func (e *Event) level() slog.Level {
 	switch e.Kind {
-	case Waiting, Acquired, Extended, Released, Retained:
+	case Waiting, Acquired, Extended, Released, Retained, Skipped:
 		return slog.LevelDebug
 	case Lost, ConfigurationConflict:
 		return slog.LevelError

@@ -19,12 +19,12 @@ func (l *acquisition) showsLoss(ending lease.Ending, err error) bool {
 	return true
 }
 
-// reportLoss sends the Lost event of a renewed lock. Both a renewal and the release can find the loss, so only the first
+// reportLoss sends the Lost event of l. Both a renewal and the release can find the loss, so only the first
 // call counts.
 func (l *acquisition) reportLoss(ctx context.Context, at time.Time, err error) {
 	m := l.mutex
 	m.mu.Lock()
-	if !l.renewed || l.lossReported {
+	if l.lossReported {
 		m.mu.Unlock()
 		return
 	}

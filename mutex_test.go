@@ -372,7 +372,7 @@ func TestZeroLockerMakesAMutex(t *testing.T) {
 // request also needs a timer and a channel, in case the node is silent.
 func TestAllocationsOnOneNode(t *testing.T) {
 	for timeout, want := range map[time.Duration]float64{time.Second: 26, 0: 48} {
-		locker := redlatch.New(memory.New()).With(redlatch.WithNodeTimeout(timeout))
+		locker := redlatch.New(memory.New()).With(locktest.Unrenewed, redlatch.WithNodeTimeout(timeout))
 		allocations := testing.AllocsPerRun(100, func() {
 			m := locker.NewMutex(locktest.Name)
 			if err := m.Lock(t.Context()); err != nil {

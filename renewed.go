@@ -7,14 +7,15 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/renewer"
+	"github.com/redlatch/redlatch/internal/scope"
 )
 
-// A renewedLock is a lock that Do, Lead or Hold has acquired, together with its renewal.
+// A renewedLock is a lock that is renewed in the background, together with its renewal.
 type renewedLock struct {
 	*acquisition
 	renewal renewer.Renewal
 
-	cancel context.CancelCauseFunc // cancels the context of the work; nil until the work begins; guarded by mutex.mu
+	cancel context.CancelCauseFunc // cancels the context of the work; nil until the work begins, and for a Mutex; guarded by mutex.mu
 
 	// stop sets these fields.
 	unlocked bool // the application has unlocked the Mutex
@@ -25,15 +26,25 @@ var _ renewer.Observer = (*renewedLock)(nil)
 
 // start begins to renew l, which a call with the given context has just acquired. If the work begins at once, the caller has
 // set k.cancel, and passes the limit of WithMaxHold.
-func (k *renewedLock) start(ctx context.Context, l *acquisition, maxHold time.Duration) {
+func (k *renewedLock) start(ctx context.Context, l *acquisition, grace, maxHold time.Duration) {
 	m := l.mutex
 	k.acquisition = l
-	k.renewal.Init(ctx, &m.locker.renewals, l.Lease, k)
+	k.renewal.Init(ctx, &m.locker.renewals, l.Lease, k, grace)
 	m.mu.Lock()
-	l.renewed = true
 	l.keeper = &k.renewal // before FromContext gives the Mutex to the program, whose Lock and Unlock must end the work
 	m.mu.Unlock()
 	k.renewal.Start(maxHold)
+}
+
+// renewUntilUnlock begins to renew l, which Lock or TryLock has just acquired. After the end of that call, its context has
+// only copied values.
+func renewUntilUnlock(call *scope.CallContext, l *acquisition) {
+	const noGrace = 0 // there is no work to cancel
+	k := new(renewedLock)
+	k.start(call, l, noGrace, l.mutex.maxHold)
+	if l.Lease.Ended() { // a hook or another goroutine has called Unlock, which may have missed the renewal
+		k.renewal.Finish()
+	}
 }
 
 // attach begins the work if start has not. A later call can add a limit of WithMaxHold.

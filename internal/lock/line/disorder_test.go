@@ -51,7 +51,7 @@ func TestReleaseLeavesTheQueueAfterDisorder(t *testing.T) {
 					change = func(pool.Request, *pool.Answer) {}
 				}
 				l, link := changingLocker(w, change)
-				m := acquireAfterWait(w, l, func() {
+				m := acquireAfterWait(w, l.With(locktest.Unrenewed), func() {
 					if fault == "unanswered" {
 						link.LoseReplies(1)
 					}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -59,11 +60,15 @@ func waitForCart(l *redlatch.Locker, options ...redlatch.Option) (waiting []erro
 	return waiting, err
 }
 
+// wantCartTaken checks that err matches ErrConfig if it must name the cause, and otherwise ErrTaken.
 func wantCartTaken(t *testing.T, err error, cause string, named bool) {
 	t.Helper()
 	text := fmt.Sprint(err)
-	if !errors.Is(err, redlatch.ErrTaken) || errors.Is(err, redlatch.ErrNoQuorum) || strings.Contains(text, "apples") {
-		t.Errorf("got %v, want only ErrTaken, and no data", err)
+	if errors.Is(err, redlatch.ErrConfig) != named || errors.Is(err, redlatch.ErrTaken) == named {
+		t.Errorf("got %v, want ErrConfig instead of ErrTaken: %t", err, named)
+	}
+	if errors.Is(err, redlatch.ErrNoQuorum) || strings.Contains(text, "apples") {
+		t.Errorf("got %v, want neither ErrNoQuorum nor the data", err)
 	}
 	if strings.Contains(text, cause) != named {
 		t.Errorf("got %v, want %q in it: %t", err, cause, named)
@@ -105,13 +110,53 @@ func TestKeyThatNeverExpiresIsNamed(t *testing.T) {
 	}
 }
 
+var errHash = &pool.ServerError{Message: "WRONGTYPE Operation against a key holding the wrong kind of value"}
+
 func TestKeyOfAnotherTypeIsNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		hash := &pool.ServerError{Message: "WRONGTYPE Operation against a key holding the wrong kind of value"}
-		l := redlatch.New(cartNode{Node: memory.New(), err: hash})
-		waiting, _ := waitForCart(l)
+		l := redlatch.New(cartNode{Node: memory.New(), err: errHash})
+		waiting, err := waitForCart(l)
 		wantCartTaken(t, errors.Join(waiting...), "other data", true)
+		wantCartTaken(t, err, "other data", true)
+		for _, limit := range []time.Duration{0, time.Second} {
+			_, err = waitForCart(l, redlatch.WithMaxWait(limit))
+			wantCartTaken(t, err, "other data", true)
+		}
 	})
+}
+
+// The other servers are a quorum when they return.
+func TestDataOnAMinorityIsAnOutage(t *testing.T) {
+	locktest.Run(t, 2, func(w *locktest.World) {
+		w.Faulty[0].Refuse(locktest.ErrDown)
+		w.Faulty[1].Refuse(locktest.ErrDown)
+		l := redlatch.New(cartNode{Node: memory.New(), err: errHash}, w.Faulty[0], w.Faulty[1])
+		if err := l.NewMutex(cartKey).TryLock(w.Context()); !errors.Is(err, redlatch.ErrNoQuorum) || errors.Is(err, redlatch.ErrConfig) {
+			w.Errorf("got %v, want only ErrNoQuorum", err)
+		}
+	})
+}
+
+func TestCallsWaitForADataKey(t *testing.T) {
+	const limit = time.Minute
+	for name, call := range map[string]func(context.Context, *redlatch.Locker) error{
+		"Do": func(ctx context.Context, l *redlatch.Locker) error { return l.Do(ctx, cartKey, noWork) },
+		"DoAll": func(ctx context.Context, l *redlatch.Locker) error {
+			return l.DoAll(ctx, []string{"a", cartKey}, noWork)
+		},
+		"Lead": func(ctx context.Context, l *redlatch.Locker) error { return l.Lead(ctx, cartKey, noWork) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			locktest.Run(t, 1, func(w *locktest.World) {
+				start := time.Now()
+				err := call(w.Context(), cartLocker(pool.NoExpiry).With(redlatch.WithMaxWait(limit)))
+				wantCartTaken(t, err, "never expires", true)
+				if took := time.Since(start); took < limit {
+					w.Errorf("the call has given up after %v, want %v", took, limit)
+				}
+			})
+		})
+	}
 }
 
 // A brieflyTakenNode refuses only the plain SET with which a call begins.

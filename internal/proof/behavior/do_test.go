@@ -447,7 +447,7 @@ func TestDoWithinDo(t *testing.T) {
 				w.WantErr(l.Do(ctx, locktest.Name, nothing), redlatch.ErrConfig)
 				w.WantErr(l.Lead(ctx, locktest.Name, nothing), redlatch.ErrConfig)
 				w.WantErr(l.NewMutex(locktest.Name).Lock(ctx), redlatch.ErrConfig)
-				_, err := l.Hold(context.WithoutCancel(ctx), locktest.Name)
+				_, err := l.Hold(ctx, locktest.Name)
 				w.WantErr(err, redlatch.ErrConfig)
 			}
 			if sent := w.TakeSent(0); len(sent) != 0 {

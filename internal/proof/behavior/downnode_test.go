@@ -23,7 +23,7 @@ func (redialing) Ask(context.Context, pool.Request) (pool.Answer, error) {
 func withoutFirstNode(w *locktest.World) *redlatch.Locker {
 	p := w.NewProcess()
 	p.Links[0].FailListen(locktest.ErrDown)
-	return redlatch.New(redialing{p.Links[0]}, p.Links[1], p.Links[2])
+	return redlatch.New(redialing{p.Links[0]}, p.Links[1], p.Links[2]).With(locktest.Unrenewed)
 }
 
 func TestWriterStaysQueuedBesideANodeThatHasNeverAnswered(t *testing.T) {

@@ -96,7 +96,7 @@ func finishRequest(w *locktest.World, call func(context.Context, *locktest.World
 	return weak.Make(body)
 }
 
-// isCollected reports whether the body becomes garbage. The cleanup of a Held must run first, in a goroutine of the runtime.
+// isCollected reports whether the body becomes garbage.
 func isCollected(body weak.Pointer[requestBody]) bool {
 	for range 200 {
 		runtime.GC()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,7 +46,7 @@ func TestHandOverLetsNoClientInBetween(t *testing.T) {
 			w.Errorf("got the token %d after %d", taker.Fence(), giver.Fence())
 		}
 		time.Sleep(time.Minute)
-		w.WantKeys(slices.Repeat([]string{value}, len(w.Nodes))...)
+		w.WantKeys(slices.Repeat([]string{redlatch.FromContext(taker.Context()).Value()}, len(w.Nodes))...)
 		w.WantHolder([]*locktest.Waiter{third}, -1)
 		w.Must(taker.Release())
 		w.WantHolder([]*locktest.Waiter{third}, 0)
@@ -193,6 +194,26 @@ func TestTakeOverFailsIfTheKeyExpiresMeanwhile(t *testing.T) {
 		w.WantErr(w.Locker.Do(w.Context(), locktest.Name, nothing, redlatch.WithValue(value), redlatch.WithFence()), redlatch.ErrLost)
 		wantEmpty(w)
 	})
+}
+
+func TestValueThatIsDeliveredTwiceHasOneTaker(t *testing.T) {
+	for _, later := range []time.Duration{0, time.Second} {
+		locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+			value := detach(w, mustHold(w, w.Locker, locktest.Name))
+			var runs atomic.Int64
+			work := func(context.Context) error { runs.Add(1); time.Sleep(time.Minute); return nil }
+			results := make(chan error)
+			for _, after := range []time.Duration{0, later} {
+				taker := w.NewProcess()
+				time.AfterFunc(after, func() { results <- taker.Do(w.Context(), locktest.Name, work, redlatch.WithValue(value)) })
+			}
+			w.WantErr(<-results, redlatch.ErrLost)
+			w.Must(<-results)
+			if runs.Load() != 1 {
+				w.Errorf("got %d runs, want 1", runs.Load())
+			}
+		})
+	}
 }
 
 func TestOnlyOneOwnerTakesOver(t *testing.T) {

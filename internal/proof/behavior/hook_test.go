@@ -75,7 +75,7 @@ func TestEventsOfFailedAcquires(t *testing.T) {
 	})
 }
 
-// The first ReleaseFailed event reports how long the lock was held. Later events do not repeat this duration.
+// The Lost event reports how long the lock was held. Later events do not repeat this duration.
 func TestEventsOfALostLock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		var recorder locktest.Recorder
@@ -88,7 +88,8 @@ func TestEventsOfALostLock(t *testing.T) {
 		w.WantErr(m.Extend(w.Context()))
 		w.WantEvents(&recorder, redlatch.Event{Kind: redlatch.ExtendFailed, HoldID: 1, Err: redlatch.ErrLost})
 		w.WantErr(m.Unlock(w.Context()))
-		w.WantEvents(&recorder, redlatch.Event{Kind: redlatch.ReleaseFailed, HoldID: 1, Held: time.Second, Err: redlatch.ErrLost})
+		w.WantEvents(&recorder, redlatch.Event{Kind: redlatch.Lost, HoldID: 1, Held: time.Second, Err: redlatch.ErrLost},
+			redlatch.Event{Kind: redlatch.ReleaseFailed, HoldID: 1, Err: redlatch.ErrLost})
 		w.WantErr(m.Unlock(w.Context()))
 		w.WantEvents(&recorder, redlatch.Event{Kind: redlatch.ReleaseFailed, HoldID: 1, Err: redlatch.ErrNotHeld})
 		w.WantErr(m.Extend(w.Context()))
@@ -283,7 +284,8 @@ func TestEventKindString(t *testing.T) {
 		redlatch.Degraded:              "degraded",
 		redlatch.ConfigurationConflict: "configuration conflict",
 		redlatch.Delaying:              "delaying",
-		redlatch.Delaying + 1:          "EventKind(15)",
+		redlatch.Skipped:               "skipped",
+		redlatch.Skipped + 1:           "EventKind(16)",
 	} {
 		if got := kind.String(); got != want {
 			t.Errorf("got %q, want %q", got, want)

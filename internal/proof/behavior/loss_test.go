@@ -96,10 +96,14 @@ func TestLostEventsOfOtherCalls(t *testing.T) {
 		w.WantErr(err, redlatch.ErrLost)
 		wantLosses(w, &recorder, 1)
 
-		notRenewed := w.Lock(hooks)
-		dropKeys(w)
-		w.WantErr(notRenewed.Unlock(w.Context()), redlatch.ErrLost)
-		wantLosses(w, &recorder, 0)
+		for _, kind := range []redlatch.Option{locktest.Unrenewed, locktest.DropIn} {
+			overrun := w.Lock(hooks, kind)
+			time.Sleep(time.Hour)
+			wantLosses(w, &recorder, 0) // the program might let the lock expire on purpose
+			w.WantErr(overrun.Unlock(w.Context()), redlatch.ErrLost)
+			w.WantErr(overrun.Unlock(w.Context()), redlatch.ErrNotHeld)
+			wantLosses(w, &recorder, 1)
+		}
 	})
 }
 

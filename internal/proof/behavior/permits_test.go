@@ -72,7 +72,7 @@ var permitDeployments = map[string]func(w *locktest.World) *redlatch.Locker{
 				return link.Ask(ctx, req)
 			}))
 		}
-		return redlatch.New(pools...)
+		return redlatch.New(pools...).With(locktest.Unrenewed)
 	},
 }
 

@@ -73,7 +73,7 @@ func run(t *testing.T, n int, wrap func(pool.Pool) *pooltest.Faulty, f func(w *W
 			node := memory.New()
 			w.Nodes, w.Faulty = append(w.Nodes, node), append(w.Faulty, wrap(subscribed{node}))
 		}
-		w.Locker = redlatch.New(w.Pools(w.All()...)...)
+		w.Locker = redlatch.New(w.Pools(w.All()...)...).With(Unrenewed)
 		f(w)
 		for _, faulty := range w.Faulty {
 			faulty.LoseReplies(0)
@@ -114,7 +114,7 @@ func (w *World) Pools(nodes ...int) []pool.Pool {
 // third uses all three nodes. The second is for the transition, and needs a quorum in both configurations.
 func (w *World) Upgrade() (old, joint, next *redlatch.Locker) {
 	one, three := w.Pools(0), w.Pools(0, 1, 2)
-	return redlatch.New(one...), redlatch.NewJoint(one, three), redlatch.New(three...)
+	return redlatch.New(one...).With(Unrenewed), redlatch.NewJoint(one, three).With(Unrenewed), redlatch.New(three...).With(Unrenewed)
 }
 
 // NewMutex returns a new mutex of the Locker.

@@ -28,7 +28,7 @@ func (w *World) NewProcess() *Process {
 		link := pooltest.Wrap(subscribed{node})
 		p.Links, pools = append(p.Links, link), append(pools, link)
 	}
-	p.Locker = redlatch.New(pools...)
+	p.Locker = redlatch.New(pools...).With(Unrenewed)
 	return p
 }
 

@@ -1,0 +1,74 @@
+package redlatch
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/lock/lease"
+)
+
+// minOnce is the shortest duration of Once. A standby must see the retained key within that time.
+const minOnce = time.Second
+
+// errUnfinished is the error of a job that was told to stop. Such a job often returns nil.
+var errUnfinished = errors.New("the job has returned after its context had ended, so it does not count as finished")
+
+// Once runs a job in one of the replicas that call Once with the same name, as at the tick of a schedule. That replica runs
+// the job like [Locker.Do]. The others stand by until the job has finished. If it fails, is stopped, or loses the lock, or if
+// its process dies, a standby runs it. So a nil error means that the job has succeeded, here or elsewhere. The result ran
+// tells whether this call has called job.
+//
+// After a success, the servers retain the lock until the duration d has passed since the call began. They also retain it for
+// 10 s after the job, or for d if that is shorter. Meanwhile, calls return false and nil, and hooks receive a [Skipped] event.
+// The duration d must be at least a second, and longer than the replicas start apart. Half the period is a good choice.
+//
+// The job runs at least once, and runs do not overlap, under the conditions of Do. A finished job runs again if the servers
+// lose the retained key, or if a standby misses it because it is frozen or cut off.
+//
+// A standby polls about every 2 s. If it takes over from another replica, it holds the lock for one expiry before the job
+// begins, because that replica may still be working. On a server that has just started, Once begins like [Locker.Lead].
+//
+// A call stands by until ctx ends, or until the limit of its own [WithMaxWait]. The error then matches [ErrTaken], or
+// [ErrNoQuorum] in an outage. Pass one period as that limit, or calls pile up while the job keeps failing. A limit from
+// [Locker.With] does not apply.
+//
+// A job that returns nil after its context has ended has not finished, and the error matches the error of that context. To let
+// a job finish through a shutdown, pass a context from [context.WithoutCancel], and call [Locker.Close]. Close ends the calls
+// that stand by, and waits for the job.
+//
+// The other errors are those of Do. With several permits, [WithShared] or [WithValue], Once returns [ErrConfig]. It ignores
+// [WithMinHold] and [WithPolling].
+func (l *Locker) Once(ctx context.Context, name string, d time.Duration, job func(context.Context) error, options ...Option) (ran bool, err error) {
+	m := l.NewMutex(name, slices.Concat([]Option{WithMaxWait(math.MaxInt64)}, options, []Option{WithMinHold(d)})...)
+	m.terms.Redsync.Once = true
+	m.terms.Redsync.Watchful = true
+	if job == nil {
+		return false, m.failed(errNilFunction)
+	}
+	_, err = m.do(orBackground(ctx), func(ctx context.Context) error {
+		ran = true
+		if err := job(ctx); err != nil || ctx.Err() == nil {
+			return err
+		}
+		return m.failed(append([]error{errUnfinished}, lease.Ended(ctx)...)...)
+	})
+	if !ran && err == dropin.ErrDone {
+		return false, nil
+	}
+	return ran, err
+}
+
+// checkOnce returns the error of a call of Once that must not begin.
+func (m *Mutex) checkOnce(ctx context.Context) error {
+	switch {
+	case m.terms.MinHold < minOnce:
+		return m.failed(badConfig("the duration of Once is %v: it must be at least %v, such as half the period of the job", m.terms.MinHold, minOnce))
+	case m.terms.Permits > 1, m.terms.Shared, m.Value() != "":
+		return m.failed(badConfig("Once does not work with WithPermits, WithShared or WithValue: leave the option out"))
+	}
+	return m.checkAcquire(ctx)
+}
