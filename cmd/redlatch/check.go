@@ -68,7 +68,7 @@ Otherwise it is 0, or 74 if the output could not be written.`,
   redlatch check --redis a:6379,b:6379,c:6379 --previous a:6379 'app:*'
   redlatch check --restart-guard 60 --expiry 30`,
 		RunE: func(cmd *cobra.Command, names []string) error {
-			if err := checkDurations(expiry, 0, guard); err != nil {
+			if err := checkDurations(expiry, guard); err != nil {
 				return err
 			}
 			if err := checkStartDelay(expiry, delay); err != nil {

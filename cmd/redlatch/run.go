@@ -158,7 +158,7 @@ func (f *runFlags) config(name string, arguments []string) (hold.Config, error) 
 	case !f.flags.Changed("wait"):
 		wait = -1
 	}
-	if err := checkDurations(f.expiry, f.minHold, f.guard); err != nil {
+	if err := checkDurations(f.expiry, f.guard); err != nil {
 		return hold.Config{}, err
 	}
 	if err := checkStartDelay(f.expiry, f.delay); err != nil {
