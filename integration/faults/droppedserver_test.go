@@ -52,7 +52,7 @@ func changingRing(t *testing.T, matches func(redis.Cmder) bool) *redis.Ring {
 }
 
 func TestLockSurvivesAChangeOfARing(t *testing.T) {
-	ring := changingRing(t, func(cmd redis.Cmder) bool { return cmd.Name() == "set" })
+	ring := changingRing(t, acquires)
 	m := redlatch.New(goredis.NewPool(ring)).NewMutex("job", app.LongTimeout)
 	app.Lock(t, m)
 	app.Unlock(t, m)

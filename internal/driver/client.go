@@ -97,9 +97,6 @@ func Checkouts(client any) uint32 {
 	return uint32(number(stats, "Hits") + number(stats, "Misses"))
 }
 
-// HasRing reports whether one of the clients is a Ring of go-redis, which spreads names over its live servers.
-func HasRing(clients []any) bool { return hasGoRedis(clients, "Ring") }
-
 // HasCluster reports whether the clients follow the redirections of a Redis Cluster.
 func HasCluster(clients []any) bool {
 	return hasGoRedis(clients, "ClusterClient") || hasRueidis(clients, "clusterClient")

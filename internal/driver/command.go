@@ -84,13 +84,19 @@ func is(arg any, word string) bool {
 // options, and a replica replies with a plain READONLY error.
 func EmptyWrite(args []any) []any { return []any{"SET", keyOf(args), "", "NX", "XX"} }
 
-// keyOf returns the first key of a script or a SET NX, and "" for other commands.
+// keyOf returns the [FirstKey] of a command, or "".
 func keyOf(args []any) string {
+	key, _ := FirstKey(args)
+	return key
+}
+
+// FirstKey returns the key by which a client chooses the server of a script, a SET, a GET or a PTTL, if there is such a key.
+func FirstKey(args []any) (key string, ok bool) {
 	if keys, ok := Script(args); ok && keys > 0 {
-		return Text(args[3])
+		return Text(args[3]), true
 	}
-	if _, ok := SetNX(args); ok {
-		return Text(args[1])
+	if len(args) > 1 && (is(args[0], "SET") || is(args[0], "GET") || is(args[0], "PTTL")) {
+		return Text(args[1]), true
 	}
-	return ""
+	return "", false
 }

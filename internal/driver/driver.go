@@ -11,8 +11,10 @@
 //   - They dial, so that errors can name their cause (package internal/goredis).
 //   - They send probes and hedged requests past shared pipelines (package internal/goredis).
 //
+// While a Ring of go-redis lacks a server, they also ask before each command under which name its key is stored (ring.go).
+//
 // Drivers read private fields only to find the client behind a wrapper or a copy (unwrap.go), to count the idle connections of
-// a copy, or to notice a closed client.
+// a copy, to notice a closed client, or to learn the servers of a Ring.
 package driver
 
 import (

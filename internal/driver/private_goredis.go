@@ -1,14 +1,15 @@
 package driver
 
 import (
+	"cmp"
 	"reflect"
 	"strings"
 	"sync"
 )
 
-// This file contains all that the drivers know about private fields of go-redis. The fields are only read, mainly to
-// find the client behind a copy or behind an AutoPipeliner. If a later version renames a field, locks still exclude each
-// other, and each function says what is lost.
+// This file contains all that the drivers know about private fields of go-redis. The fields are only read, under
+// their mutex if they have one, mainly to find the client behind a copy or behind an AutoPipeliner. If a later version
+// renames a field, each function says what is lost.
 
 var (
 	// The methods WithTimeout and WithContext copy a Client, a ClusterClient or a Ring. The copies share this field.
@@ -51,12 +52,63 @@ func isBlank(client reflect.Value) bool {
 //
 // Without the field, the calls that wait through an AutoPipeliner poll, and the driver does not notice that the client is
 // that of a Redis Cluster. Scripts with several keys then use the shared pipelines, and List reads only one master.
-// Nor does the driver notice a MultiDBClient, so it accepts the restart guard and the start delay, which cannot work there.
+// Nor does the driver notice a MultiDBClient, so native calls accept it, although a lock can have two holders there.
 func Pipelined(client any) any {
 	if behind := pipelinerField.of(client); behind != nil {
 		return behind
 	}
 	return client
+}
+
+// layoutOf returns the present servers of a Ring. No method tells which servers are down, or which ones SetAddrs has set.
+//
+// Without the fields, as in go-redis 6 and 7, all names fail while the Ring has fewer live servers than it was created with.
+// The failure of a server goes unnoticed if SetAddrs has added another one.
+func layoutOf(ring any) (l ringLayout) {
+	options := reflect.Indirect(result(reflect.ValueOf(ring).MethodByName("Options")))
+	if !options.IsValid() { // a zero Ring
+		return ringLayout{}
+	}
+	if Try(func() { l = readLayout(reflect.ValueOf(original(ring)).Elem(), options) }) {
+		return l
+	}
+	Try(func() {
+		servers, live := options.FieldByName("Addrs").Len(), ring.(interface{ Len() int }).Len()
+		l = ringLayout{servers: servers, live: cmp.Or(live, servers)} // go-redis 6 and 7 report 0 until the first change
+	})
+	return l
+}
+
+// readLayout implements layoutOf. It panics if a field is missing.
+func readLayout(sharding, options reflect.Value) ringLayout {
+	mu := exposed(sharding.FieldByName("mu")).Addr().Interface().(*sync.RWMutex)
+	mu.RLock()
+	defer mu.RUnlock()
+	l := ringLayout{live: int(sharding.FieldByName("numShard").Int())}
+	shards := sharding.FieldByName("shards")
+	if shards.IsNil() { // the Ring is closed
+		return ringLayout{}
+	}
+	if shards.Kind() == reflect.Pointer { // go-redis 9
+		shards = shards.Elem().FieldByName("m")
+	}
+	l.servers, l.current = shards.Len(), exposed(sharding.FieldByName("hash")).Interface().(ringHash)
+	if !l.partial() {
+		return l
+	}
+	var names []string
+	l.clients = make(map[string]reflect.Value)
+	for name, shard := range exposed(shards).Seq2() {
+		names = append(names, name.String())
+		l.clients[name.String()] = shard.Elem().FieldByName("Client")
+	}
+	l.home = options.FieldByName("NewConsistentHash").Call([]reflect.Value{reflect.ValueOf(names)})[0].Interface().(ringHash)
+	return l
+}
+
+// exposed returns an unexported field as a value that can be used like an exported one.
+func exposed(field reflect.Value) reflect.Value {
+	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
 }
 
 // A goRedisField is an unexported field that contains a pointer. Its name depends on the type and the version of a

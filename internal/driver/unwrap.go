@@ -13,7 +13,7 @@ import (
 
 // maxDepth limits how many fields, pointers and interfaces Unwrap follows in a row, because wrappers can form a cycle.
 //
-// Exclusion: behind a deeper wrapper, a Ring is not found, so a restart guard that cannot protect the lock is accepted.
+// Exclusion: behind a deeper wrapper, a Ring is not found, so a name that it moves can have two holders.
 const maxDepth = 16
 
 // Unwrap returns the library's own clients that client consists of. The library is the package that declares the type

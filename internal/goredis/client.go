@@ -45,7 +45,6 @@ type Client struct {
 	Cluster bool
 
 	CancelCloses bool // see [driver.Sender]
-	Rehashes     bool // the client is a Ring; a MultiDBClient is found in Own
 	Connections  int  // see [pool.Limited]
 
 	// Dial opens a connection to the only server, and closes it again. Connected reports whether the client has a

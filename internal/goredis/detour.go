@@ -14,7 +14,7 @@ type detour struct {
 // Detour implements [pool.Detourer].
 func (c *commander) Detour() pool.Commander {
 	d := &detour{c.Sender, c}
-	d.Send = c.sendAlone
+	d.Send = c.atHome(c.sendAlone)
 	return d
 }
 

@@ -29,6 +29,9 @@ func (c *commander) Shards(ctx context.Context, timeout time.Duration) ([]pool.C
 			defer mu.Unlock()
 			all = append(all, server)
 		})
+		if err == nil && c.rings.Partial() { // the Ring has left out that server
+			return nil, driver.ErrPartialRing
+		}
 		return all, err
 	})
 }

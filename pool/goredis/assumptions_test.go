@@ -40,6 +40,14 @@ func TestAssumedFieldsOfCopies(t *testing.T) {
 	goredistest.AssumeCopies(t, client, client.WithTimeout(time.Hour))
 }
 
+func TestAssumedFieldsOfARing(t *testing.T) {
+	ring := redis.NewRing(&redis.RingOptions{Addrs: map[string]string{"a": pooltest.NewServer(t).Addr(), "b": pooltest.NewServer(t).Addr()}, HeartbeatFrequency: time.Hour})
+	defer ring.Close()
+	ring.SetAddrs(map[string]string{"c": pooltest.NewServer(t).Addr()})
+	partial := driver.RingsOf([]any{ring}).Partial()
+	drivertest.Assume(t, "a Ring has its servers in the private fields mu, shards, hash and numShard of sharding", partial, false)
+}
+
 func TestAssumedFieldOfAZeroClient(t *testing.T) {
 	found := driver.Unwrap[redis.Client, redis.Cmdable](new(redis.Client))
 	drivertest.Assume(t, "the private field baseClient of a zero Client is a nil pointer", len(found) == 0, true)

@@ -67,7 +67,6 @@ func describe(delegate client.UniversalClient) goredis.Client {
 
 		Shards:      shards(own),
 		Cluster:     driver.Has[client.ClusterClient](own),
-		Rehashes:    driver.Has[client.Ring](own),
 		Connections: connections,
 		Connected:   func() bool { return connections == 0 || delegate.PoolStats().TotalConns > 0 }, // a cluster client might block
 		Pipeline:    pipeline(delegate),

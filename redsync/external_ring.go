@@ -1,0 +1,40 @@
+package redsync
+
+import (
+	"context"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/redsync/redis"
+)
+
+// askAtHome is like askWithinQueueLimit, but fails for a name that a Ring has moved: see [driver.Rings.AtHome].
+func (n *externalNode) askAtHome(ctx context.Context, req pool.Request, start time.Time, again bool) (pool.Answer, error) {
+	if len(n.rings) == 0 {
+		return n.askWithinQueueLimit(ctx, req, start, again)
+	}
+	var a pool.Answer
+	var err error
+	name := req.Name
+	void := n.rings.AtHome(ctx, driver.RingRequest{
+		Key:      name,
+		Releases: req.Op == pool.Release,
+		Echo:     func() (any, error) { return n.echo(ctx, name) },
+		Send:     func() { a, err = n.askWithinQueueLimit(ctx, req, start, again) },
+	})
+	if void != nil {
+		return pool.Answer{}, void
+	}
+	return a, err
+}
+
+// echo runs [driver.EchoScript].
+func (n *externalNode) echo(ctx context.Context, key string) (any, error) {
+	conn, err := n.pool.Get(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	return conn.Eval(redis.NewScript(1, driver.EchoScript, driver.EchoHash), key, "")
+}
