@@ -33,7 +33,7 @@ import (
 //     keys in another way, List returns [ErrConfig].
 //   - Behind a proxy or a wrapper that spreads keys over several servers, List fails, or sees only one of them.
 //   - A Redis Cluster counts as one failed server if any master with slots does not answer. The locks of a moving slot
-//     can be missing. Of a Ring of go-redis, List scans the live servers.
+//     can be missing. So does a Ring of go-redis that has given up a server.
 //   - On a cluster or a Ring, the scans use the client of each server, and can bypass the hooks of the outer client.
 //   - List returns ErrConfig if the client knows only one server of a cluster.
 //
