@@ -10,6 +10,7 @@ import (
 	"github.com/redlatch/redlatch/internal/shared"
 	"github.com/redlatch/redlatch/internal/survey/guard"
 	"github.com/redlatch/redlatch/internal/survey/registry"
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -37,6 +38,9 @@ func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
 		l.nodes.Scopes = append(l.nodes.Scopes, &c.server.Keys)
 		l.nodes.All[i] = n
 		l.rehashes = l.rehashes || described.Rehashes
+		if t, _ := traits.Of(described.Pool); t.Switches {
+			l.switches = true
+		}
 		pools[i], lines[i], registries[i] = described.Pool, &c.line, &c.registry
 		if inspector, ok := described.Pool.(pool.Inspector); ok {
 			l.guards.Nodes = append(l.guards.Nodes, guard.Node{Pool: inspector, ID: described.ID, Client: &c.guard})

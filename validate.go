@@ -69,6 +69,9 @@ func (m *Mutex) checkCommonConfig() error {
 		return m.err
 	case m.locker.err != nil:
 		return m.locker.err
+	case m.locker.switches && !m.terms.IsDropIn():
+		return badConfig("a MultiDBClient switches between independent servers without their locks, so a lock could have two holders: " +
+			"use a client for one server, or pass one pool for each of three or more servers to New")
 	case m.terms.ForeignProblem() != nil:
 		return badConfig("%v", m.terms.ForeignProblem())
 	case !m.terms.AllowsReservedNames() && pool.IsHelperKey(m.engine.Key):

@@ -1,7 +1,6 @@
 package locking
 
 import (
-	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -12,15 +11,18 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/pool/goredis"
+	"github.com/redlatch/redlatch/pool/memory"
 	"github.com/redlatch/redlatch/redsync"
 	dropin "github.com/redlatch/redlatch/redsync/redis/goredis/v9"
 )
 
 type embeddedClient struct{ redis.UniversalClient }
 
-func TestMultiDBClientLacksOnlyProtections(t *testing.T) {
-	options := &redis.Options{Addr: miniredis.RunT(t).Addr(), ReadTimeout: time.Minute}
+func TestOnlyTheDropInAcceptsAMultiDBClient(t *testing.T) {
+	server := miniredis.RunT(t)
+	options := &redis.Options{Addr: server.Addr(), ReadTimeout: time.Minute}
 	multi, err := redis.NewMultiDBClient(t.Context(), &redis.MultiDBOptions{
 		Clients:             []redis.MultiDBClientConfig{{Options: options, Weight: 1}},
 		HealthCheckInterval: time.Hour, HealthCheckTimeout: time.Minute,
@@ -37,40 +39,48 @@ func TestMultiDBClientLacksOnlyProtections(t *testing.T) {
 		"bare": multi, "wrapped": embeddedClient{multi}, "pipeliner": pipeliner, "wrapped pipeliner": &embeddedClient{pipeliner},
 	} {
 		t.Run(name, func(t *testing.T) {
-			wantProtectionsRefused(t, redlatch.New(goredis.NewPool(client)), true)
-			wantProtectionsRefused(t, redlatch.New(goredis.NewBatchingPool(client)), true)
-			wantProtectionsRefused(t, redsync.New(dropin.NewPool(client)).Redlatch(), true)
-			wantProtectionsRefused(t, redsync.New(original.NewPool(client)).Redlatch(), false)
+			ours, theirs := redsync.New(dropin.NewPool(client)), redsync.New(original.NewPool(client))
+			wantDropInToLock(t, ours)
+			wantDropInToLock(t, theirs)
+			ours.Redlatch().Close(t.Context()) // waits for the commands in the background
+			theirs.Redlatch().Close(t.Context())
+
+			before := server.CommandCount()
+			wantMultiDBRefused(t, redlatch.New(goredis.NewPool(client)))
+			wantMultiDBRefused(t, redlatch.New(memory.New(), goredis.NewBatchingPool(client), memory.New()))
+			wantMultiDBRefused(t, redsync.New(dropin.NewPool(client)).Redlatch())
+			wantMultiDBRefused(t, redsync.New(original.NewPool(client)).Redlatch())
+			if got := server.CommandCount() - before; got != 0 {
+				t.Errorf("got %d commands, want none", got)
+			}
 		})
 	}
 }
 
-func wantProtectionsRefused(t *testing.T, l *redlatch.Locker, lists bool) {
+func wantMultiDBRefused(t *testing.T, l *redlatch.Locker) {
 	t.Helper()
-	l = l.With(redlatch.WithExpiry(time.Hour), redlatch.WithNodeTimeout(time.Minute))
 	defer l.Close(t.Context())
-	err := l.Do(t.Context(), "job", func(ctx context.Context) error {
-		if !lists {
-			return nil
+	_, held := l.Hold(t.Context(), "job")
+	_, status := l.Status(t.Context(), "job")
+	_, list := app.Listed(t, l, "")
+	for call, err := range map[string]error{
+		"Do": l.Do(t.Context(), "job", app.NoWork), "Lead": l.Lead(t.Context(), "job", app.NoWork), "Hold": held,
+		"Lock": l.NewMutex("job").Lock(t.Context()), "Unlock": l.NewMutex("job", redlatch.WithValue("v")).Unlock(t.Context()),
+		"Status": status, "List": list, "Check": l.Check(t.Context(), "job").Err(),
+	} {
+		if !errors.Is(err, redlatch.ErrConfig) || !strings.Contains(err.Error(), "MultiDBClient") || !strings.Contains(err.Error(), "one server") {
+			t.Errorf("%s: got %v, want ErrConfig with advice", call, err)
 		}
-		for _, err := range l.List(ctx, "") {
-			return err
-		}
-		return errors.New("List has not found the lock")
-	})
-	if err != nil {
-		t.Errorf("without the guard: got %v, want nil", err)
 	}
-	if r := l.Check(t.Context(), "job"); r.Err() != nil || !strings.Contains(r.String(), "MultiDBClient") {
-		t.Errorf("got\n%v\nwant a warning about the client, and no error", r)
+}
+
+func wantDropInToLock(t *testing.T, rs *redsync.Redsync) {
+	t.Helper()
+	m := rs.NewMutex("job", redsync.WithExpiry(time.Hour))
+	if err := m.Lock(); err != nil {
+		t.Fatalf("got %v from the drop-in, want nil", err)
 	}
-	guarded := l.With(redlatch.WithRestartGuard(time.Hour), redlatch.WithNoWait())
-	called := guarded.Do(t.Context(), "job", func(context.Context) error { return nil })
-	if checked := guarded.Check(t.Context(), "job").Err(); !errors.Is(called, redlatch.ErrConfig) || !errors.Is(checked, redlatch.ErrConfig) {
-		t.Errorf("with the guard: got %v from Do and %v from Check, want ErrConfig", called, checked)
-	}
-	err = l.Do(t.Context(), "job", func(context.Context) error { return nil }, redlatch.WithStartDelay(time.Hour))
-	if !errors.Is(err, redlatch.ErrConfig) {
-		t.Errorf("with the start delay: got %v, want ErrConfig", err)
+	if ok, err := m.Unlock(); !ok {
+		t.Errorf("got %v from the drop-in's Unlock, want nil", err)
 	}
 }
