@@ -97,18 +97,15 @@ func (f *finder) independence(n *NodeReport) {
 	}
 }
 
-// ring adds a finding if the client of n moves names between servers. A client with one server at a time does so only in
-// a failover, so its finding is a warning, as for a server with replicas.
+// ring adds a finding if the client of n moves names between servers.
 func (f *finder) ring(n *NodeReport) {
-	if !n.rehashes {
-		return
+	switch {
+	case n.homes:
+		f.add(SeverityNote, n.Node, "the client is a redis.Ring, and this report covers one of its servers: while a server is down, the calls for its names fail; all clients need the same Addrs, and neither the restart guard nor the start delay works")
+	case n.rehashes:
+		f.unprotected = true
+		f.add(SeverityError, n.Node, "the client moves names to another server when a server fails or returns: a lock can then have two holders, and neither the restart guard nor the start delay works; %s", message.Constant(onePoolEach))
 	}
-	s, example := SeverityError, "redis.Ring"
-	if n.switches {
-		s, example = SeverityWarning, "redis.MultiDBClient"
-	}
-	f.unprotected = true
-	f.add(s, n.Node, "the client, such as a %s, moves names to another server when a server fails or returns: a lock can then have two holders, and neither the restart guard nor the start delay works; %s", example, message.Constant(onePoolEach))
 }
 
 // locks is a step of the check that adds a finding for each lock that this client cannot use, or can use only without a

@@ -45,8 +45,8 @@ func (c *checker) run() {
 	defer r.summarize()
 	if client, ok := c.pool.(pool.Rehasher); ok && client.Rehashes() {
 		r.rehashes, r.guard = true, Ability{AbilityNo, onRing}
-		t, known := traits.Of(c.pool)
-		r.switches = known && !t.Spreads
+		t, _ := traits.Of(c.pool)
+		r.homes = t.KeepsHomes
 	}
 
 	first := pool.Request{Op: pool.Check, Name: c.targets[0].name, Value: "check", Timeout: c.setup.timeout()}

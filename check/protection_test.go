@@ -94,7 +94,7 @@ func TestProtection(t *testing.T) {
 		{"fast cluster, tag", fastCluster, tagged, 0, 0, []string{"locks; use WithRestartGuard(13s)"}, ""},
 		{"fast cluster, tag, guard", fastCluster, tagged, 16 * s, 0, nil, "the restart guard prevents"},
 		{"fast cluster, tag, short guard", fastCluster, tagged, 8 * s, 0, []string{"expire: use WithRestartGuard(13s)"}, ""},
-		{"a client that switches", multiDB{ring{volatile}}, "job", 0, 0, []string{"MultiDBClient, moves names", "no option prevents"}, "#choosing-a-protection"},
+		{"a known ring", knownRing{ring{volatile}}, "job", 0, 0, []string{"no option prevents"}, "the calls for its names fail"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -21,10 +21,10 @@ type ring struct{ *server }
 
 func (ring) Rehashes() bool { return true }
 
-// A multiDB is like a ring, but uses one server at a time.
-type multiDB struct{ ring }
+// A knownRing is a ring whose driver fails the calls for a moved name.
+type knownRing struct{ ring }
 
-func (multiDB) Traits() traits.Traits { return traits.Traits{Spreads: false} }
+func (knownRing) Traits() traits.Traits { return traits.Traits{KeepsHomes: true} }
 
 // A ringCommander is a client that moves names. Its server has no keys.
 type ringCommander struct{}
@@ -78,8 +78,8 @@ func TestOptionsThatCannotWork(t *testing.T) {
 		{"tokens in another slot", pools{noFence(refusal("CROSSSLOT no"))}, options{fence}, "a name with a hash tag", true},
 		{"guard on a ring", pools{ring{goodServer("a")}}, options{guard}, "one pool for each server", true},
 		{"a ring", pools{ring{goodServer("a")}}, nil, "two holders", false},
-		{"guard on a client that switches", pools{multiDB{ring{goodServer("a")}}}, options{guard}, "one pool for each server", true},
-		{"a client that switches", pools{multiDB{ring{goodServer("a")}}}, nil, "<nil>", false},
+		{"guard on a known ring", pools{knownRing{ring{goodServer("a")}}}, options{guard}, "one pool for each server", true},
+		{"a known ring", pools{knownRing{ring{goodServer("a")}}}, nil, "<nil>", false},
 		{"guard on a hidden ring", pools{wrapper{pool.NewRedis(ringCommander{})}}, options{guard}, "one pool for each server", true},
 		{"a ring that is down", pools{ring{nothing(errors.New("down"))}}, nil, "two holders", false},
 		{"no INFO", pools{noGuard(denied)}, options{guard}, "scripts do this, leave out WithRestartGuard and use WithStartDelay", true},
