@@ -41,6 +41,9 @@ func (n *externalNode) askWithQueue(conn redis.Conn, req pool.Request, start tim
 
 // plain converts the byte slices in reply to strings, because some client libraries return byte slices.
 func plain(reply any) any {
+	if text, ok := reply.([]byte); ok {
+		return string(text)
+	}
 	list, _ := reply.([]any)
 	for i, word := range list {
 		if text, ok := word.([]byte); ok {
