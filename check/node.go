@@ -232,7 +232,7 @@ func (c *checker) tryLock(t target) Ability {
 	if pool.IsHelperKey(t.name) {
 		return Ability{AbilityNo, "this name is reserved for a helper key of another lock: use another name"}
 	}
-	lock := c.dryRun(c.acquire(t.name))
+	lock := c.dryRunLock(t.name)
 	c.report.moved = c.report.moved || moved(lock)
 	if t.unnamed && strings.HasPrefix(lock.Why, "NOPERM") {
 		return Ability{AbilityUnknown, fmt.Sprintf("this user may not use every name (%s); name the locks to check, such as \"app:*\"", lock.Why)}
@@ -241,13 +241,36 @@ func (c *checker) tryLock(t target) Ability {
 		return lock
 	}
 	for _, name := range t.otherSlots {
-		other := c.dryRun(c.acquire(name))
+		other := c.dryRunLock(name)
 		c.report.moved = c.report.moved || moved(other)
 		if t.prefix && other.State == AbilityNo {
 			return other
 		}
 	}
 	return lock
+}
+
+// dryRunLock tests whether the node would grant the named lock. In a Redis Cluster, each master has its own memory.
+func (c *checker) dryRunLock(name string) Ability {
+	if c.setup.heedsMemory() { // first, as in an acquire
+		if memory := c.tryMemory(name); memory.State == AbilityNo {
+			return memory
+		}
+	}
+	return c.dryRun(c.acquire(name))
+}
+
+// tryMemory tests whether the node is about to evict the named lock. A server or a proxy that rejects this test does not tell
+// its memory to an acquire either, and so refuses no lock for that reason.
+func (c *checker) tryMemory(name string) Ability {
+	req := c.acquire(name)
+	req.CheckMemory = true
+	return c.test(func(ctx context.Context, i pool.Inspector) error {
+		if err := i.DryRun(ctx, req); pool.EvictionOf(err) != nil || request.Unanswered(err) {
+			return err
+		}
+		return nil
+	})
 }
 
 // moved reports whether the server has answered that the lock belongs to another server of a Redis Cluster.

@@ -34,7 +34,7 @@ type Inspector interface {
 	//
 	// If req.Wait is set, DryRun instead tests whether the node supports a wait queue for the lock.
 	// If req.Fenced is set, DryRun instead tests whether the node issues fencing tokens for the
-	// lock.
+	// lock. If req.CheckMemory is set, DryRun instead tests whether the node is about to evict the lock.
 	DryRun(ctx context.Context, req Request) error
 
 	// Guard tests whether the restart guard would now allow a request with Request.Guard set to d.
@@ -309,6 +309,8 @@ func (r *Redis) DryRun(ctx context.Context, req Request) error {
 	}
 	feature, keys := "lock", []any{req.Name}
 	switch {
+	case req.CheckMemory:
+		return r.inspectMemory(ctx, req.Timeout, req.Name)
 	case req.Wait && HasHelperKeys(req.Name):
 		feature, keys = queueKind, append(keys, helperKey(req.Name, queueKind))
 	case req.Wait, req.Fenced && !CanFence(req.Name):

@@ -35,15 +35,15 @@ var lookText string
 var setText string
 
 // withLook wraps an acquire in look.lua. The acquire can use the functions of info.lua.
-func withLook(text string) string { return around(text, infoFieldText, lookText) }
+func withLook(text string) string { return around(text, infoFieldText+evictionText, lookText) }
 
 // The scripts of a plain lock have variants with look.lua, so that they still work behind a proxy that rejects that file. All
 // other acquires contain INFO anyway, and always run inside look.lua.
 var (
-	lookSetScript     = script(role.Acquires, "c2f79207236a0802e57e43238afc93c4ecbf1cf3", withLook(replicaText+setText))
-	lookAcquireScript = script(role.Acquires, "fd3c969c5a707e357c688cb5d4dadfdb32b6c1c5", withLook(acquireScript.Text))
-	lookWaitScript    = script(role.Acquires, "7d0f19dc04bf0e8b7e6b1d3ceacf04f856c1a2ac", withLook(waitScript.Text))
-	lookClaimScript   = script(role.Acquires, "f9fc4fbb527f27e77b689a3b3d2d65c49c895cb2", withLook(claimScript.Text))
+	lookSetScript     = script(role.Acquires, "a55454cc184af800a022cd2d53f7e0a9ec16eacf", withLook(replicaText+setText))
+	lookAcquireScript = script(role.Acquires, "c9dfd3f7561acb270b627b966c35e122f6a6d871", withLook(acquireScript.Text))
+	lookWaitScript    = script(role.Acquires, "1106a1a983b73650cf46e3bde44a18d6700fabf0", withLook(waitScript.Text))
+	lookClaimScript   = script(role.Acquires, "a051e84f0e36743055a34f7a9eee0f1906436a93", withLook(claimScript.Text))
 
 	lookVariants = map[*Script]*Script{&acquireScript: &lookAcquireScript, &waitScript: &lookWaitScript, &claimScript: &lookClaimScript}
 )
@@ -52,6 +52,8 @@ var (
 func (req *Request) addLook(s *Script, command []any) (*Script, []any) {
 	variant, hasVariant := lookVariants[s]
 	switch {
+	case !hasVariant && req.CheckMemory && !req.looks():
+		return s, append(command, MemoryUnknown)
 	case !hasVariant:
 		return s, append(command, req.Look)
 	case req.looks():
@@ -89,6 +91,9 @@ func lookSetAnswer(reply any) (Answer, error) {
 
 // looked converts the reply to an acquire into an Answer. The function read converts the reply of the script inside look.lua.
 func (req *Request) looked(reply any, read func(any) (Answer, error)) (a Answer, err error) {
+	if refusal := evictionRefusal(reply); refusal != nil {
+		return Answer{}, refusal
+	}
 	if !req.looks() {
 		return read(reply)
 	}

@@ -3,7 +3,8 @@
 // Most applications need only the type [Pool]. They create one for each server with the NewPool
 // function of a driver, and pass it to redlatch.New. The subpackages goredis, redigo, rueidis and
 // valkeygo are the drivers for common client libraries. To find out why a server has failed, an
-// application can match an error against [ErrNoAnswer], [ErrQuarantined] or [*ServerError].
+// application can match an error against [ErrNoAnswer], [ErrQuarantined], [*EvictionError] or
+// [*ServerError].
 //
 // The other names are for authors of drivers and tools. A Pool represents one lock server, called
 // a node. Each [Request] to a node acquires, extends, releases or checks one lock. [NewRedis]

@@ -94,6 +94,7 @@ var remedies = []struct {
 	{"MASTERDOWN", "", false, "this server is a replica: use its master"},
 	{"CLUSTERDOWN", "", false, "repair the Redis Cluster"},
 	{"OOM", "", false, "raise maxmemory, or keep other data elsewhere"},
+	{evictionCode, "", false, evictionRemedy},
 	{"MISCONF", "", false, "the server cannot write to its disk: read its log"},
 	{"NOREPLICAS", "", false, "connect the replicas that min-replicas-to-write requires"},
 	{"LOADING", "", false, "wait until the server has loaded its data"},

@@ -87,7 +87,7 @@ func receivedCommands(t *testing.T, s *servers.Server) string {
 		sender := "A: "
 		switch {
 		case strings.Contains(command, `"over"`):
-			return withoutPolls(all.String())
+			return withoutPolls(memoryReading.ReplaceAllString(all.String(), ""))
 		case from != "lua" && strings.Contains(command, `"ZRANGE"`): // sent by this test
 			continue
 		case from == "lua":
@@ -106,7 +106,10 @@ var (
 	polls = regexp.MustCompile(`(?m)(?:^B: .* again.*\n(?: .*\n)*)+(A: )`)
 
 	// clearedServer matches the last argument of an acquire, after any empty ones.
-	clearedServer = regexp.MustCompile(` +- [0-9a-f]{10}$`)
+	clearedServer = regexp.MustCompile(` +- [0-9a-f]{10}( [0-9a-f]{10}=\?)?$`)
+
+	// memoryReading matches what an acquire adds every few seconds.
+	memoryReading = regexp.MustCompile(`(?m)^ +INFO memory\n`)
 
 	announcement = regexp.MustCompile(` within \d+`)
 )

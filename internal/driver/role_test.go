@@ -18,7 +18,7 @@ func TestEachScriptHasItsRole(t *testing.T) {
 		role.Releases: {"release", "handover", "pass", "retain", "depart+handover", "depart+release"},
 		role.Repeatable: {
 			"extend", "raise+extend", "counterttl+raise+extend", "stay", "check", "permit", "register",
-			"inspect", "inspectlock", "record", "forcerelease", "read", "peek", "scan",
+			"inspect", "inspectlock", "inspectmemory", "record", "forcerelease", "read", "peek", "scan",
 		},
 	} {
 		for _, name := range names {

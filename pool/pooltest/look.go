@@ -25,7 +25,7 @@ func (s *Server) lookOrScript(name string, keys int, args []string) string {
 	args = args[:len(args)-1]
 	const described = serverID + " 0123456789 0 standalone 86400 0 0"
 	switch {
-	case req.Look == "":
+	case req.Look == "", req.Look == pool.MemoryUnknown:
 		return s.script(inner, keys, args)
 	case req.Lists(serverID):
 		return withElement(s.script(inner, keys, args), bulk(serverID))

@@ -1,8 +1,10 @@
--- Reads who the server is, and runs an acquire unless the client has not cleared that server. The acquire is the function
--- ask here, and info.lua comes before it.
+-- Reads who the server is, and runs an acquire unless the client has not cleared that server, or the server is about to evict
+-- locks. The acquire is the function ask here, and info.lua and eviction.lua come before it.
 --
 -- KEYS     those of ask
--- ARGV     those of ask; then the ids that the client has cleared, or '*' for any server, or '' to run only ask
+-- ARGV     those of ask; then the ids that the client has cleared, or '*' for any server, or '' to run only ask, or '?'
+--          to read only the memory before ask. With '*', each server reads its memory. After the ids, 'ID=?' makes that server
+--          read its memory, and 'ID=POLICY' makes it repeat its refusal without reading.
 --
 -- Reply: that of ask, which is empty if ask has not run, with one more element:
 --   ''                                        the server does not tell who it is
@@ -10,7 +12,9 @@
 --   'ID RUN PREDECESSOR MODE UPTIME MS AOF'   the client has not listed it
 -- An id is the start of a replication id, which changes with each start and each promotion. MS is the part of the server's
 -- clock below a second. AOF is the size of an append-only file that the server has started from, or 0. The word 'fed' follows
--- if the server reports that it has received data from a master since its start.
+-- if the server reports that it has received data from a master since its start. With '' and '?', there is no such element.
+--
+-- A master that is about to evict locks does not run ask. Its reply is the string 'EVICTION POLICY ', followed by that element.
 
 local cleared = table.remove(ARGV)
 if cleared == '' then
@@ -20,9 +24,9 @@ end
 local replication = info('replication')
 replicationText = replication
 local _, last = string.find(replication, 'master_replid:', 1, true)
-local seen = last and string.sub(replication, last + 1, last + 10) or ''
+local seen = cleared ~= '?' and last and string.sub(replication, last + 1, last + 10) or ''
 
-if last and not string.find(cleared, seen, 1, true) then
+if seen ~= '' and not string.find(cleared, seen, 1, true) then
 	local server = info('server')
 	local run, uptime = string.match(server, 'run_id:(%x+)'), string.match(server, 'uptime_in_seconds:(%-?%d+)')
 	local predecessor = string.sub(string.match(replication, 'master_replid2:(%x+)') or '0', 1, 10)
@@ -39,8 +43,18 @@ if last and not string.find(cleared, seen, 1, true) then
 	end
 end
 
+local verdict = (cleared == '*' or cleared == '?') and '?' or seen ~= '' and field(cleared, seen .. '=', '^%S+')
+if verdict and string.find(replication, 'role:master', 1, true) then
+	if verdict == '?' then
+		verdict = evicting()
+	end
+	if verdict then
+		return 'EVICTION ' .. verdict .. ' ' .. seen
+	end
+end
+
 local reply = ask()
-if not reply.err then
+if cleared ~= '?' and not reply.err then
 	reply[#reply + 1] = seen
 end
 return reply

@@ -53,7 +53,7 @@ func looks(script string) bool {
 // look simulates the script look.lua, which wraps the script with the given name.
 func (s *server) look(t time.Duration, inner string, args []any) (any, error) {
 	cleared, args := args[len(args)-1].(string), args[:len(args)-1]
-	if cleared == "" {
+	if cleared == "" || cleared == pool.MemoryUnknown { // a simulated server is never full
 		return s.runScript(t, inner, args)
 	}
 	seen := s.incarnation.replID

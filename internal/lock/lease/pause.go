@@ -21,6 +21,10 @@ func (s *Terms) Pause() time.Duration {
 	return min(s.Expiry, restart.MaxPause)
 }
 
+// guardHeedsMemory reports whether the lock has the restart guard, and needs a server that is not about to evict it. The guard
+// does not notice an eviction. A start delay covers it, so a refusal would only fail calls that are right.
+func (s *Terms) guardHeedsMemory() bool { return s.Guard != 0 && s.StartDelay == 0 }
+
 // SparesOuterLocks reports whether a call waits for no pause while its goroutine holds another such lock. A native call may wait
 // for ever even without a pause, so its caller needs a deadline in any case.
 func (s *Terms) SparesOuterLocks() bool { return s.Redsync.Goroutine != nil && s.Pause() > 0 }

@@ -27,7 +27,7 @@ func (n *Node) sendLooking(ctx context.Context, q *request.Spec, caller Caller) 
 	case err != nil && mayRejectLook(err) && !n.Restarts.Works(): // Exclusion: a proxy replies with such errors while its server restarts
 		return n.repeatWithoutLook(ctx, q, caller, start, err)
 	}
-	if err = n.judge(q, start, &a, err); err == nil && onlyLooked(&a) {
+	if err = n.judge(q, look, start, &a, err); err == nil && onlyLooked(&a) {
 		return n.repeatOnNewServer(ctx, q, caller, start, a.Resent)
 	}
 	return a, err
@@ -36,14 +36,19 @@ func (n *Node) sendLooking(ctx context.Context, q *request.Spec, caller Caller) 
 // onlyLooked reports whether the server has told who it is, but has not run the acquire.
 func onlyLooked(a *pool.Answer) bool { return a.State == 0 && a.Server != "" }
 
-// judge returns the error of the try q, which has begun at start, and has had the results a and err. It clears an answer that does not count.
+// judge returns the error of the try q, which was sent with the given look at start, and has had the results a and err. It clears
+// an answer that does not count.
 //
 // Exclusion: a server that may have lost locks has no vote, even if it has set the key.
-func (n *Node) judge(q *request.Spec, start time.Time, a *pool.Answer, err error) error {
+func (n *Node) judge(q *request.Spec, look string, start time.Time, a *pool.Answer, err error) error {
+	seen := restart.Sighting{Server: a.Server, Origin: a.Origin, Look: look, Name: q.Name, Sent: start, At: time.Now(), Rehashes: n.Rehashes}
+	if full := pool.EvictionOf(err); full != nil && full.Server != "" { // without a server, the client would stop looking
+		seen.Server, seen.Origin, seen.Policy = full.Server, full.Origin, full.Policy
+		n.Restarts.Judge(seen, q.Call) // the server has no vote in any case
+	}
 	if err != nil {
 		return err
 	}
-	seen := restart.Sighting{Server: a.Server, Origin: a.Origin, Name: q.Name, Sent: start, At: time.Now(), Rehashes: n.Rehashes}
 	pause := n.Restarts.Judge(seen, q.Call)
 	if pause == nil {
 		return nil
@@ -64,7 +69,7 @@ func (n *Node) repeatOnNewServer(ctx context.Context, q *request.Spec, caller Ca
 	if resent && request.NoEffect(err) {
 		return a, errors.New(err.Error()) // the first sending may still have had an effect
 	}
-	err = n.judge(q, start, &a, err)
+	err = n.judge(q, pool.AnyServer, start, &a, err)
 	return a, err
 }
 
@@ -87,6 +92,9 @@ func (n *Node) repeatWithoutLook(ctx context.Context, q *request.Spec, caller Ca
 // mayRejectLook reports whether err can mean that a server, a proxy or a mock does not accept the script that looks.
 func mayRejectLook(err error) bool {
 	if errors.Is(err, pool.ErrNotSent) || errors.Is(err, pool.ErrClosed) || request.Unanswered(err) || reworded.LacksReply(err) {
+		return false
+	}
+	if pool.EvictionOf(err) != nil { // it has no remedy if the client library has sent the acquire twice
 		return false
 	}
 	remedy, _ := pool.Remedy(err)

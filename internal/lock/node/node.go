@@ -49,10 +49,14 @@ func New(c Description, s *Server, background *tasks.Group) *Node {
 }
 
 // Send sends q to the server, and returns the answer like [pool.Pool.Ask]. It adds the node's inbox to q, and learns from the
-// answer which features the server supports. A try fails with a [*restart.Pause] if the server may have lost locks.
+// answer which features the server supports. A try fails with a [*restart.Pause] if the server may have lost locks, and
+// with a [*pool.EvictionError] if it is about to lose them.
 func (n *Node) Send(ctx context.Context, q *request.Spec, caller Caller) (pool.Answer, error) {
 	if q.Call.Pause > 0 {
 		return n.sendLooking(ctx, q, caller)
+	}
+	if q.HeedsMemory {
+		return n.sendGuarded(ctx, q, caller)
 	}
 	return n.send(ctx, q, caller, noLook)
 }

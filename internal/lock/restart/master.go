@@ -26,6 +26,7 @@ type master struct {
 	seen     time.Time // when the latest look that it has answered was sent
 	name     string    // the lock of that look
 	replaced bool      // the client has met its successor
+	memory   reading
 
 	losses
 }

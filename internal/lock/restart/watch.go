@@ -8,6 +8,8 @@
 //	the successor of a master that it has just used      calls that can outwait it   one expiry and a second
 //	its first server, and that server has just started   a watchful holder's work    a second
 //
+// It also remembers for a few seconds whether a server is about to evict locks. Such a server refuses each try by itself.
+//
 // Invariant: no pause lasts longer than [MaxPause] and a second, by the client's own clock.
 package restart
 
@@ -54,7 +56,9 @@ type Watch struct {
 	mu      sync.Mutex
 	masters []*master
 	first   time.Time // when the first look that has succeeded was sent
-	all     string    // the pool.Request.Look that lists all masters
+	all     string    // the pool.Request.Look that lists all masters; empty if it must be built again
+	allEnds time.Time // when the first reading in all is outdated; zero if all of them are
+	guarded reading   // see GuardedMemory
 	young   time.Time // until when a server that has no pause is younger than Youth
 
 	blind   bool      // the server has never told who it is, and will not
@@ -73,7 +77,10 @@ func (w *Watch) Look(c Call, now time.Time) string {
 	case w.masters == nil:
 		return pool.AnyServer
 	case slices.ContainsFunc(w.masters, pauses):
-		return list(slices.DeleteFunc(slices.Clone(w.masters), pauses))
+		look, _ := list(slices.DeleteFunc(slices.Clone(w.masters), pauses), now)
+		return look
+	case w.all == "", !w.allEnds.IsZero() && !now.Before(w.allEnds):
+		w.all, w.allEnds = list(w.masters, now)
 	}
 	return w.all
 }
@@ -81,19 +88,29 @@ func (w *Watch) Look(c Call, now time.Time) string {
 // looks reports whether acquires ask who the server is. The caller holds mu.
 func (w *Watch) looks(now time.Time) bool { return !w.blind && !now.Before(w.doubted) }
 
-// list returns the pool.Request.Look that lets the given masters grant a lock.
-func list(masters []*master) string {
-	look := "-"
+// list returns the pool.Request.Look that lets the given masters grant a lock, unless they are about to evict it. The result is
+// right until the time ends, or for ever if that is zero.
+func list(masters []*master, now time.Time) (look string, ends time.Time) {
+	ids, verdicts := "-", ""
 	for _, m := range masters {
-		look += " " + m.id
+		ids += " " + m.id
+		verdict := m.memory.verdict(now)
+		if verdict != "" {
+			verdicts += " " + m.id + "=" + verdict
+		}
+		if verdict != pool.MemoryUnknown && (ends.IsZero() || m.memory.ends.Before(ends)) {
+			ends = m.memory.ends
+		}
 	}
-	return look
+	return ids + verdicts, ends
 }
 
 // A Sighting is the answer to an acquire that has looked.
 type Sighting struct {
 	Server string       // see [pool.Answer]
 	Origin *pool.Origin // see [pool.Answer]
+	Policy string       // see [pool.EvictionError]; empty unless the server has refused the acquire for that reason
+	Look   string       // of the acquire
 	Name   string       // of the lock
 	Sent   time.Time    // read before the acquire was sent
 	At     time.Time    // read after the answer has arrived
@@ -119,6 +136,10 @@ func (w *Watch) Judge(s Sighting, c Call) *Pause {
 	if !s.Sent.Before(m.seen) { // Exclusion: after a slow answer, s.At could make a restart look like a failover
 		m.seen, m.name = s.Sent, s.Name
 	}
+	if s.readsMemory() {
+		m.memory.record(s.Policy, s.Sent)
+		w.all = ""
+	}
 	if p := m.pause(c, s.At); p.Left > 0 {
 		pause := p // only this copy escapes to the heap
 		return &pause
@@ -140,7 +161,7 @@ func (w *Watch) find(id string) *master {
 func (w *Watch) add(m *master, now time.Time) {
 	w.masters = slices.DeleteFunc(w.masters, func(old *master) bool { return now.Sub(old.seen) > keptFor })
 	w.masters = append(w.masters, m)
-	w.all = list(w.masters)
+	w.all = ""
 	w.blind, w.doubted = false, time.Time{}
 }
 

@@ -141,7 +141,8 @@ func TestGoneMastersAreForgotten(t *testing.T) {
 		seen = look{at: float64(600 * i), server: id, origin: pool.Origin{Run: id}}.sighting()
 		w.Judge(seen, call)
 	}
-	if listed := strings.Count(w.Look(call, seen.At.Add(expiry)), "id"); listed < 1 || listed > 10 {
+	words := w.Look(call, seen.At.Add(expiry))
+	if listed := strings.Count(words, "id") - strings.Count(words, "="); listed < 1 || listed > 10 {
 		t.Errorf("the look lists %d masters, want 1 to 10", listed)
 	}
 }
