@@ -40,10 +40,10 @@ func withLook(text string) string { return around(text, infoFieldText+evictionTe
 // The scripts of a plain lock have variants with look.lua, so that they still work behind a proxy that rejects that file. All
 // other acquires contain INFO anyway, and always run inside look.lua.
 var (
-	lookSetScript     = script(role.Acquires, "a55454cc184af800a022cd2d53f7e0a9ec16eacf", withLook(replicaText+setText))
-	lookAcquireScript = script(role.Acquires, "c9dfd3f7561acb270b627b966c35e122f6a6d871", withLook(acquireScript.Text))
-	lookWaitScript    = script(role.Acquires, "1106a1a983b73650cf46e3bde44a18d6700fabf0", withLook(waitScript.Text))
-	lookClaimScript   = script(role.Acquires, "a051e84f0e36743055a34f7a9eee0f1906436a93", withLook(claimScript.Text))
+	lookSetScript     = script(role.Acquires, "a98c7118e03780ae22cc78e4252821180d86cd8f", withLook(replicaText+setText))
+	lookAcquireScript = script(role.Acquires, "e8882a0c21d653dcbe72cac282fe6927bfe3dc01", withLook(acquireScript.Text))
+	lookWaitScript    = script(role.Acquires, "29b5444854ed95bffd47ec875b3c2063f7dc77d3", withLook(waitScript.Text))
+	lookClaimScript   = script(role.Acquires, "d0697fca8903e4d4d38410bfd18b6d4d51f30c09", withLook(claimScript.Text))
 
 	lookVariants = map[*Script]*Script{&acquireScript: &lookAcquireScript, &waitScript: &lookWaitScript, &claimScript: &lookClaimScript}
 )

@@ -177,7 +177,7 @@ func TestWaitingCallOutlastsAFullServer(t *testing.T) {
 		c.fill()
 		time.AfterFunc(lasts, func() { c.SetInfo("memory", memoryInfo(950, "noeviction")) })
 		start := time.Now()
-		wantGranted(t, newProcess(t, c).Do(t.Context(), "k", noWork, kind, hook))
+		wantGranted(t, newProcess(t, c).Do(t.Context(), "k", noWork, kind, hook, redlatch.WithMaxWait(2*lasts)))
 		if took := time.Since(start); took < lasts || took > lasts+2*noticed {
 			t.Errorf("got the lock after %v, want it soon after %v", took, lasts)
 		}
@@ -215,7 +215,7 @@ func TestFullServerHandsNoLockToAWaiter(t *testing.T) {
 		time.AfterFunc(time.Second, c.fill)
 		time.AfterFunc(time.Minute, c.drain)
 		start := time.Now()
-		wantGranted(t, newProcess(t, c).Do(t.Context(), "k", noWork, kind))
+		wantGranted(t, newProcess(t, c).Do(t.Context(), "k", noWork, kind, redlatch.WithMaxWait(2*time.Minute)))
 		if took := time.Since(start); took != 0 && took < time.Minute { // a reader does not wait for readers
 			t.Errorf("got the lock after %v, want it only when the server has room", took)
 		}

@@ -43,7 +43,12 @@ if seen ~= '' and not string.find(cleared, seen, 1, true) then
 	end
 end
 
-local verdict = (cleared == '*' or cleared == '?') and '?' or seen ~= '' and field(cleared, seen .. '=', '^%S+')
+local verdict
+if cleared == '*' or cleared == '?' then
+	verdict = '?'
+elseif #cleared > 12 and seen ~= '' then -- the usual list has one id and no verdict, and a search would slow each acquire
+	verdict = field(cleared, seen .. '=', '^%S+')
+end
 if verdict and string.find(replication, 'role:master', 1, true) then
 	if verdict == '?' then
 		verdict = evicting()
