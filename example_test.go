@@ -29,16 +29,12 @@ func Example() {
 	}
 	locker := redlatch.New(redigo.NewPool(server))
 
-	acquired := false // writeReport can return the ErrTaken of another lock
-	err := locker.Do(context.Background(), "nightly-report", func(ctx context.Context) error {
-		acquired = true
-		return writeReport(ctx)
-	}, redlatch.WithNoWait(), redlatch.WithMinHold(time.Hour))
+	ran, err := locker.Once(context.Background(), "nightly-report", 12*time.Hour, writeReport, redlatch.WithMaxWait(24*time.Hour))
 	switch {
-	case !acquired && errors.Is(err, redlatch.ErrTaken):
-		log.Print("another replica writes the report: ", err)
 	case err != nil:
 		log.Fatal(err)
+	case !ran:
+		log.Print("another replica has written the report")
 	}
 }
 

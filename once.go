@@ -46,6 +46,7 @@ func (l *Locker) Once(ctx context.Context, name string, d time.Duration, job fun
 	m := l.NewMutex(name, slices.Concat([]Option{WithMaxWait(math.MaxInt64)}, options, []Option{WithMinHold(d)})...)
 	m.terms.Redsync.Once = true
 	m.terms.Redsync.Watchful = true
+	m.terms.Polling = lease.Polling{} // the holder must renew often even then
 	if job == nil {
 		return false, m.failed(errNilFunction)
 	}

@@ -14,7 +14,7 @@
 //	redlatch.release.duration         histogram  how long releases took
 //	redlatch.held                     gauge      locks that are held now
 //	redlatch.waiting                  gauge      calls that are waiting for a lock
-//	redlatch.lost                     counter    locks that were lost while Do, Lead or Hold held them
+//	redlatch.lost                     counter    locks that a renewal or a release has found lost
 //	redlatch.node.failing             gauge      nodes that are failing
 //	redlatch.node.failures            counter    how often a node has begun to fail
 //	redlatch.configuration.conflicts  counter    conflicting configurations of other clients that were found
@@ -30,7 +30,8 @@
 //	error.type              the reason for a failure: see below
 //
 // For redlatch.acquire.duration, the attribute redlatch.outcome is "acquired" or "failed". For redlatch.hold.duration,
-// it is "released", "retained" (kept for WithMinHold), "release_failed" or "lost".
+// it is "released", "retained" (kept for Once or WithMinHold), "release_failed" or "lost". A call of Once that stands by
+// appears in no metric, unless it takes the job over or gives up.
 //
 // After a failure, a node counts as failing until a call finds that the node works again. That can take a long time if
 // the program rarely uses locks. The call can belong to any Locker with the same hook and the same Redis client, so a

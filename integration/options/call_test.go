@@ -34,6 +34,10 @@ var calls = map[string]call{
 	"Do": {renewed: func(ctx context.Context, l *redlatch.Locker, work workFunc, options ...redlatch.Option) error {
 		return l.Do(ctx, name, work, options...)
 	}},
+	"Once": {renewed: func(ctx context.Context, l *redlatch.Locker, work workFunc, options ...redlatch.Option) error {
+		_, err := l.Once(ctx, name, time.Second, work, options...)
+		return err
+	}},
 	"Lead": {renewed: func(ctx context.Context, l *redlatch.Locker, work workFunc, options ...redlatch.Option) error {
 		return l.Lead(ctx, name, work, options...)
 	}},

@@ -61,9 +61,9 @@ var probes = map[string]func(*scene) cell{
 	},
 	"WithPolling": func(s *scene) cell {
 		defer s.rival().Release()
-		waited := s.takes(redlatch.WithPolling(time.Second)) > 0
+		waited := s.takes(redlatch.WithPolling(time.Hour)) > 0
 		queued := slices.ContainsFunc(s.link.Requests(), func(r pool.Request) bool { return r.Wait })
-		return yesIf(waited && !queued)
+		return yesIf(waited && !queued && len(s.link.Requests()) < 10)
 	},
 	"WithMaxWait": func(s *scene) cell {
 		defer s.rival().Release()
@@ -81,9 +81,10 @@ var probes = map[string]func(*scene) cell{
 		return yesIf(s.server.Keys()[name] != "")
 	},
 	"WithMaxHold": func(s *scene) cell {
-		return yesIf(s.holds(redlatch.WithMaxHold(time.Second), func(ctx context.Context, _ *redlatch.Mutex) bool {
-			time.Sleep(2 * time.Second)
-			return s.mustStop(ctx)
+		return yesIf(s.holds(redlatch.WithMaxHold(time.Second), func(ctx context.Context, m *redlatch.Mutex) bool {
+			time.Sleep(5 * time.Second)
+			renewed := time.Until(m.Until()) > 4*time.Second
+			return s.call.dropIn == nil && !renewed || s.mustStop(ctx)
 		}))
 	},
 	"WithGrace": func(s *scene) cell {

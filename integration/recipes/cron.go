@@ -3,21 +3,13 @@ package recipes
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/redlatch/redlatch"
 )
 
-// CleanUp runs the job in only one of the replicas. Each replica calls CleanUp every ten minutes.
+// CleanUp runs the job in one of the replicas, and in another one if that run fails. Each replica calls CleanUp every ten minutes.
 func CleanUp(ctx context.Context, locker *redlatch.Locker, job func(context.Context) error) error {
-	acquired := false // job can return the ErrTaken of another lock
-	err := locker.Do(ctx, "clean-up", func(ctx context.Context) error {
-		acquired = true
-		return job(ctx)
-	}, redlatch.WithNoWait(), redlatch.WithMinHold(5*time.Minute))
-	if !acquired && errors.Is(err, redlatch.ErrTaken) {
-		return nil // another replica runs the job, or has already run it
-	}
+	_, err := locker.Once(ctx, "clean-up", 5*time.Minute, job, redlatch.WithMaxWait(10*time.Minute))
 	return err
 }

@@ -29,8 +29,12 @@ func TestJobFindsInnerLockTaken(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer request.Release()
-				job := locker.NewMutex("lock:customer:1").TryLock
-				if err := recipe(t.Context(), locker, job); !errors.Is(err, redlatch.ErrTaken) {
+				var failure error
+				job := func(ctx context.Context) error {
+					failure = locker.NewMutex("lock:customer:1").TryLock(ctx)
+					return failure
+				}
+				if err := recipe(t.Context(), locker, job); failure == nil || !errors.Is(err, failure) {
 					t.Errorf("got %v, want the error of the job", err)
 				}
 			})

@@ -35,9 +35,11 @@ func EveryTenMinutes(ctx context.Context, locker *redlatch.Locker, job func(cont
 			return
 		case <-time.After(time.Until(next)):
 		}
-		if err := CleanUp(ctx, locker, job); err != nil {
-			log.Print("the clean-up has failed: ", err)
-		}
+		go func() { // a call that stands by must not miss the next tick
+			if err := CleanUp(ctx, locker, job); err != nil {
+				log.Print("the clean-up has not finished: ", err)
+			}
+		}()
 	}
 }
 

@@ -31,11 +31,12 @@ func TestWorkRunsUnderItsLock(t *testing.T) {
 	} {
 		server := memory.New()
 		other := redlatch.New(server).NewMutex(name)
-		try := func(context.Context) error { return other.TryLock(ctx) }
-		if err := run(redlatch.New(server), try); !errors.Is(err, redlatch.ErrTaken) {
-			t.Errorf("%s during the work: got %v, want ErrTaken", name, err)
+		var during error
+		try := func(context.Context) error { during = other.TryLock(ctx); return during }
+		if err := run(redlatch.New(server), try); !errors.Is(err, during) || !errors.Is(during, redlatch.ErrTaken) {
+			t.Errorf("%s during the work: got %v, and then %v, want ErrTaken", name, during, err)
 		}
-		if err := other.Lock(ctx); err != nil {
+		if err := errors.Join(other.Lock(ctx), other.Unlock(ctx)); err != nil {
 			t.Errorf("%s after the work: %v", name, err)
 		}
 	}
@@ -73,18 +74,28 @@ func TestEveryTenMinutes(t *testing.T) {
 	})
 }
 
+func TestSlowOrderKeepsItsLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := memory.New()
+		err := LockAndUnlock(t.Context(), redlatch.New(server), func(context.Context) error {
+			time.Sleep(time.Minute)
+			if err := redlatch.New(server).NewMutex("lock:cart:7").TryLock(t.Context()); !errors.Is(err, redlatch.ErrTaken) {
+				t.Errorf("got %v, want ErrTaken", err)
+			}
+			return nil
+		})
+		if err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestHungWorkIsCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		locker := redlatch.New(memory.New())
 		hang := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
 		if err := ReportWithLimits(t.Context(), locker, hang); !errors.Is(err, redlatch.ErrMaxHold) {
 			t.Errorf("got %v, want ErrMaxHold", err)
-		}
-
-		start := time.Now()
-		err := LockAndUnlock(t.Context(), locker, hang)
-		if took := time.Since(start); !errors.Is(err, context.DeadlineExceeded) || took >= 8*time.Second {
-			t.Errorf("got %v after %v, want the end of the context before the lock expires", err, took)
 		}
 	})
 }

@@ -19,7 +19,7 @@ func LockOnOneServer(ctx context.Context, client *redis.Client, placeOrder func(
 		return err
 	}
 	defer mutex.Unlock(ctx)
-	return placeOrder(ctx) // a Mutex is not renewed, so finish within its expiry of 8 s
+	return placeOrder(ctx) // the lock is renewed until Unlock
 }
 
 // LockerOnThreeServers returns a Locker that runs Redlock.
@@ -28,17 +28,14 @@ func LockerOnThreeServers(a, b, c *redis.Client) *redlatch.Locker {
 	return redlatch.New(pools...)
 }
 
-// LockAndUnlock places an order under a Mutex, and stops the order when the lock expires.
+// LockAndUnlock places an order under a Mutex.
 func LockAndUnlock(ctx context.Context, locker *redlatch.Locker, placeOrder func(context.Context) error) error {
 	mutex := locker.NewMutex("lock:cart:7")
 	if err := mutex.Lock(ctx); err != nil { // waits until the lock is free, or ctx ends
 		return err
 	}
 	defer mutex.Unlock(ctx) // works even if ctx has been cancelled
-
-	work, cancel := context.WithDeadline(ctx, mutex.Until())
-	defer cancel()
-	return placeOrder(work)
+	return placeOrder(ctx)
 }
 
 // HoldAndRelease synchronizes a repository under a lock that is renewed until Release.

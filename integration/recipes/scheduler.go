@@ -2,7 +2,6 @@ package recipes
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/go-co-op/gocron/v2"
@@ -13,17 +12,10 @@ import (
 // NewTask returns a task that runs the job in one replica per period, and cancels the job if the lock is lost.
 //
 // Do not use the task with a gocron.DurationJob, whose interval each replica counts from its own start. A replica that
-// skips the job reports a success to gocron's listeners and monitors.
+// stands by reports a success to gocron's listeners and monitors when the job has finished elsewhere.
 func NewTask(locker *redlatch.Locker, name string, period time.Duration, job func(context.Context) error) gocron.Task {
 	return gocron.NewTask(func(ctx context.Context) error {
-		acquired := false // job can return the ErrTaken of another lock
-		err := locker.Do(ctx, "lock:job:"+name, func(ctx context.Context) error {
-			acquired = true
-			return job(ctx)
-		}, redlatch.WithNoWait(), redlatch.WithMinHold(period/2))
-		if !acquired && errors.Is(err, redlatch.ErrTaken) {
-			return nil // another replica runs the job, or has already run it
-		}
+		_, err := locker.Once(ctx, "lock:job:"+name, period/2, job, redlatch.WithMaxWait(period))
 		return err
 	})
 }

@@ -26,9 +26,7 @@ func Cached(ctx context.Context, locker *redlatch.Locker, cache Cache, key strin
 		if found || err != nil {
 			return value, err
 		}
-		acquired := false
 		err = locker.Do(ctx, "lock:cache:"+key, func(ctx context.Context) (err error) {
-			acquired = true
 			if value, found, err = cache.Get(ctx, key); found || err != nil {
 				return err // the previous holder has stored the value, or the cache has failed
 			}
@@ -37,7 +35,7 @@ func Cached(ctx context.Context, locker *redlatch.Locker, cache Cache, key strin
 			}
 			return cache.Set(ctx, key, value)
 		}, redlatch.WithMaxWait(100*time.Millisecond))
-		if acquired || !errors.Is(err, redlatch.ErrTaken) {
+		if !errors.Is(err, redlatch.ErrTaken) {
 			return value, err
 		}
 	}

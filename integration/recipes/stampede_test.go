@@ -3,6 +3,7 @@ package recipes
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -99,7 +100,7 @@ func TestCachedComputesOnce(t *testing.T) {
 // If a computation fails, only its caller receives the error, and the next caller computes the value. The error
 // ErrTaken, as from another lock inside the computation, is no exception.
 func TestCachedAfterAFailure(t *testing.T) {
-	for _, failure := range []error{errors.New("the database is down"), redlatch.ErrTaken} {
+	for _, failure := range []error{errors.New("the database is down"), fmt.Errorf("another lock: %w", redlatch.ErrTaken)} {
 		onServers(t, func(t *testing.T, servers []*memory.Node) {
 			var runs atomic.Int32
 			errs, _ := stampede(t, servers, func(context.Context) (string, error) {
@@ -109,7 +110,7 @@ func TestCachedAfterAFailure(t *testing.T) {
 				}
 				return "42", nil
 			})
-			if runs.Load() != 2 || len(errs) != 1 || errs[0] != failure {
+			if runs.Load() != 2 || len(errs) != 1 || !errors.Is(errs[0], failure) {
 				t.Errorf("got %d computations and the errors %v, want 2 and only %q", runs.Load(), errs, failure)
 			}
 		})

@@ -20,13 +20,9 @@ func ExampleNewPool() {
 	client := redis.NewClient(&redis.Options{Addr: "127.0.0.1:6379"})
 	locker := redlatch.New(goredis.NewPool(client))
 
-	acquired := false // writeReport can return the ErrTaken of another lock
-	err := locker.Do(ctx, "nightly-report", func(ctx context.Context) error {
-		acquired = true
-		return writeReport(ctx) // must return soon after ctx is cancelled, because the lock is then lost
-	}, redlatch.WithNoWait())
+	err := locker.Do(ctx, "nightly-report", writeReport, redlatch.WithNoWait())
 	switch {
-	case !acquired && errors.Is(err, redlatch.ErrTaken):
+	case errors.Is(err, redlatch.ErrTaken):
 		log.Print("another replica writes the report: ", err)
 	case err != nil:
 		log.Fatal(err)

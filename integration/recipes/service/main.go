@@ -26,8 +26,8 @@ func main() {
 
 	// All replicas answer requests, but they process the orders of one customer one at a time.
 	http.HandleFunc("POST /order/{customer}", func(w http.ResponseWriter, r *http.Request) {
-		taken, err := doUnlessTaken(r.Context(), locker, "lock:customer:"+r.PathValue("customer"), order, redlatch.WithMaxWait(5*time.Second))
-		if taken {
+		err := locker.Do(r.Context(), "lock:customer:"+r.PathValue("customer"), order, redlatch.WithMaxWait(5*time.Second))
+		if errors.Is(err, redlatch.ErrTaken) {
 			http.Error(w, "another order is being processed", http.StatusConflict)
 		} else if err != nil {
 			log.Print("an order has failed: ", err)
@@ -44,10 +44,12 @@ func main() {
 	go func() { // all replicas try at each full minute, and one cleans up
 		for ctx.Err() == nil {
 			time.Sleep(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute)))
-			_, err := doUnlessTaken(ctx, locker, "lock:clean-up", cleanUp, redlatch.WithNoWait(), redlatch.WithMinHold(30*time.Second))
-			if err != nil {
-				log.Print("the clean-up has failed: ", err)
-			}
+			go func() {
+				_, err := locker.Once(ctx, "lock:clean-up", 30*time.Second, cleanUp, redlatch.WithMaxWait(time.Minute))
+				if err != nil {
+					log.Print("the clean-up has not finished: ", err)
+				}
+			}()
 		}
 	}()
 
@@ -61,20 +63,6 @@ func main() {
 	if err != nil && !stopped {
 		log.Fatal("leading has failed: ", err)
 	}
-}
-
-// doUnlessTaken is like Do, but a taken lock is not an error.
-func doUnlessTaken(ctx context.Context, locker *redlatch.Locker, name string, work func(context.Context) error,
-	options ...redlatch.Option) (taken bool, err error) {
-	acquired := false // work can return the ErrTaken of another lock
-	err = locker.Do(ctx, name, func(ctx context.Context) error {
-		acquired = true
-		return work(ctx)
-	}, options...)
-	if !acquired && errors.Is(err, redlatch.ErrTaken) {
-		return true, nil
-	}
-	return false, err
 }
 
 func order(ctx context.Context) error   { return nil }               // your work
