@@ -77,6 +77,13 @@ func cleanUp(ctx context.Context, r *replica, t *tick) error {
 	return recipes.CleanUp(ctx, r.lockerFor(t.name), t.job(5*time.Millisecond))
 }
 
+// cronWithoutStandbys skips a tick that another replica has begun.
+func cronWithoutStandbys(ctx context.Context, w *world) {
+	w.ticks(ctx, everyReplica, func(ctx context.Context, r *replica, t *tick) error {
+		return mayBeTaken(r.locker.Do(ctx, t.name, t.job(5*time.Millisecond), redlatch.WithNoWait(), redlatch.WithMinHold(time.Minute)))
+	})
+}
+
 // daily runs the job of each day in one replica, while the others wait as standbys.
 func daily(ctx context.Context, w *world) {
 	var days journal

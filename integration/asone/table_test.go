@@ -22,6 +22,7 @@ var programs = []program{
 	{"duplicates", duplicates},
 	{"cron", cron},
 	{"cron-in-new-processes", cronInNewProcesses},
+	{"cron-without-standbys", cronWithoutStandbys},
 	{"daily", daily},
 	{"cache", cacheMisses},
 	{"leader", leader},
