@@ -295,7 +295,7 @@ func TestFailedCallsAreNotDegraded(t *testing.T) {
 		w.Take(0, 1)
 		w.WantErr(m.TryLock(w.Context()), redlatch.ErrTaken)
 		kinds := recorder.TakeKinds()
-		if want := []redlatch.EventKind{redlatch.ExtendFailed, redlatch.ReleaseFailed, redlatch.AcquireFailed}; !slices.Equal(kinds, want) {
+		if want := []redlatch.EventKind{redlatch.ExtendFailed, redlatch.Lost, redlatch.ReleaseFailed, redlatch.AcquireFailed}; !slices.Equal(kinds, want) {
 			t.Errorf("got the events %v, want %v", kinds, want)
 		}
 		w.Faulty[2].Refuse(nil)

@@ -23,7 +23,7 @@ func TestProbesAreSpaced(t *testing.T) {
 			asked.Add(1)
 			return pool.Answer{}, pool.NoAnswer(0)
 		})
-		m := redlatch.New(memory.New(), memory.New(), unanswered).NewMutex(locktest.Name)
+		m := redlatch.New(memory.New(), memory.New(), unanswered).NewMutex(locktest.Name, locktest.Unrenewed)
 		if err := m.Lock(t.Context()); err != nil {
 			t.Error(err)
 		}
