@@ -133,7 +133,7 @@ func (r *Round) sendToSkipped(i int, t *Tally) {
 	t.Votes.No &^= 1 << i
 	t.Unknown &^= 1 << i
 	t.Errs[i], t.Verdict = nil, t.rule.Judge(t.Votes)
-	if err := r.enqueue(i); err != nil {
+	if err := r.enqueue(i, &r.q); err != nil {
 		t.count(i, pool.Answer{}, err)
 	}
 }

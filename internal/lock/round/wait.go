@@ -61,7 +61,7 @@ func (r *Round) collect(ctx context.Context, t *Tally, until time.Time, stop <-c
 		switch {
 		case why != answered:
 			return
-		case a.round == r: // otherwise it is an answer to RaiseFence
+		case a.round == r && !r.askedAgain.Has(a.node): // otherwise it is an answer to RaiseFence, or too late for askAgain
 			t.count(a.node, a.Answer, a.err)
 		}
 	}
@@ -100,6 +100,7 @@ const (
 	answered wakeUp = iota
 	timedOut
 	ended
+	dueAgain // see [Round.askAgain]; only while the round is undecided
 )
 
 // next waits until an answer arrives, the timer fires, or ctx ends. If an answer has already arrived, next returns this
@@ -118,6 +119,8 @@ func (r *Round) nextUnless(ctx context.Context, stop <-chan struct{}) (nodeAnswe
 		return a, answered
 	case <-r.timer.C:
 		return nodeAnswer{}, timedOut
+	case <-r.again:
+		return nodeAnswer{}, dueAgain
 	case <-ctx.Done():
 		return nodeAnswer{}, ended
 	case <-stop:
