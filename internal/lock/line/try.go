@@ -101,6 +101,5 @@ func (c *call) delayAfter(o *lease.Outcome, splits int) (delay time.Duration, is
 // roundTrip returns how long a further request needs after o. The duration of o can include the wait for a failed node. After a delay
 // of that length, the winner could have finished, and the client would repeat the work.
 func (c *call) roundTrip(o *lease.Outcome) time.Duration {
-	_, longest := c.line.nodes.RoundTrips()
-	return min(o.Elapsed, longest)
+	return min(o.Elapsed, c.line.nodes.LongestTrip(&o.Tally))
 }

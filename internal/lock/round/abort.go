@@ -24,7 +24,8 @@ func (ns *Nodes) Abort(ctx context.Context, c *Claim, q request.Spec, acquired *
 	t, r := ns.askSome(ctx, c, q, quorum.First(len(ns.All)))
 	t.distant = acquired.distant
 	for i, err := range acquired.Errs {
-		if request.Unanswered(err) && !t.Counted(i) { // the node will not answer the release either
+		failsSlowly := err != nil && acquired.Contended() && ns.All[i].SlowFailure() != nil // the split vote must not wait for that
+		if (request.Unanswered(err) || failsSlowly) && !t.Counted(i) {                      // the node will not answer the release either
 			t.count(i, pool.Answer{}, err)
 		}
 	}

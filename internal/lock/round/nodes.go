@@ -71,6 +71,17 @@ func (ns *Nodes) RoundTrips() (shortest, longest time.Duration) {
 	return shortest, longest
 }
 
+// LongestTrip returns the longest time that a node has taken for its latest answer. It leaves out the nodes that have failed in t,
+// because no later answer corrects their latency.
+func (ns *Nodes) LongestTrip(t *Tally) (longest time.Duration) {
+	for i, n := range ns.All {
+		if !t.failed().Has(i) {
+			longest = max(longest, n.Latency())
+		}
+	}
+	return longest
+}
+
 // QuorumTrip returns the time in which the nearest quorum has answered its latest requests. It leaves out the nodes that
 // have failed in t, and returns the longest Duration if the others are not a quorum.
 func (ns *Nodes) QuorumTrip(t *Tally) time.Duration {
