@@ -32,7 +32,7 @@ func (r *request) Value(key any) any {
 func TestExpiredLockReadsNoContext(t *testing.T) {
 	onOneAndThree(t, func(w *world, l *redlatch.Locker) {
 		r := &request{Context: context.Background(), t: w.T}
-		if err := l.NewMutex("cooldown").TryLock(r); err != nil {
+		if err := l.NewMutex("cooldown", redlatch.WithExpiry(8*time.Second)).TryLock(r); err != nil {
 			w.Fatal(err)
 		}
 		r.returned.Store(true)

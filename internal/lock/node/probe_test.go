@@ -107,7 +107,7 @@ func TestDeadIdleConnections(t *testing.T) {
 func TestRenewalsOccupyAllDeadConnections(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		c := &client{Pool: w.Faulty[0], size: 10}
-		l := redlatch.New(c)
+		l := redlatch.New(c).With(locktest.Unrenewed)
 		var holders sync.WaitGroup
 		for i := range 100 {
 			holders.Go(func() { w.Must(l.Do(w.Context(), fmt.Sprint(i), sleep(10*time.Second))) })
@@ -168,7 +168,7 @@ func TestProbesLeaveConnectionsToTheProgram(t *testing.T) {
 	} {
 		locktest.Run(t, 1, func(w *locktest.World) {
 			c := &client{Pool: w.Faulty[0], size: 40, idle: test.idle}
-			l := redlatch.New(c)
+			l := redlatch.New(c).With(locktest.Unrenewed)
 			stall(w, test.stall)
 			var calls sync.WaitGroup
 			for i := range test.calls {
@@ -188,7 +188,7 @@ func TestProbesDoNotExhaustASmallPool(t *testing.T) {
 	for _, calls := range []int{1, 4} {
 		locktest.Run(t, 1, func(w *locktest.World) {
 			c := &client{Pool: w.Faulty[0], size: 4, idle: 4}
-			l := redlatch.New(c)
+			l := redlatch.New(c).With(locktest.Unrenewed)
 			stall(w, 2500*time.Millisecond)
 			var all sync.WaitGroup
 			for i := range calls {
@@ -245,7 +245,7 @@ func TestStallOpensFewConnections(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	locktest.Run(t, 1, func(w *locktest.World) {
 		c := &client{Pool: w.Faulty[0], size: 10000}
-		l := redlatch.New(c)
+		l := redlatch.New(c).With(locktest.Unrenewed)
 		stall(w, 2*time.Second)
 		var calls sync.WaitGroup
 		for i := range 1999 {

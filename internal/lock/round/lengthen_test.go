@@ -136,7 +136,7 @@ func (p olderPool) Ask(ctx context.Context, req pool.Request) (pool.Answer, erro
 
 func TestKeyIsReplacedIfItsPoolCannotLengthen(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
-		m := redlatch.New(w.Faulty[0], w.Faulty[1], olderPool{w.Faulty[2]}).NewMutex(locktest.Name)
+		m := redlatch.New(w.Faulty[0], w.Faulty[1], olderPool{w.Faulty[2]}).NewMutex(locktest.Name, locktest.Unrenewed)
 		w.Must(m.Lock(w.Context()))
 		missExtension(w, m)
 		time.Sleep(3010 * time.Millisecond)

@@ -155,7 +155,7 @@ func TestReleaseSentTwice(t *testing.T) {
 					return node.Ask(ctx, req)
 				}))
 			}
-			locker := redlatch.New(pools...)
+			locker := redlatch.New(pools...).With(locktest.Unrenewed)
 			m := locker.NewMutex(locktest.Name)
 			if err := m.Lock(t.Context()); err != nil {
 				t.Fatal(err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redlatch/redlatch"
@@ -27,6 +28,7 @@ func TestCounterTTLIsInEachRequestWithAToken(t *testing.T) {
 			w.Must(err)
 			value, err := held.Detach()
 			w.Must(err)
+			synctest.Wait() // the third node must have the detached value too
 			w.Must(locker.Do(w.Context(), "e", work, redlatch.WithValue(value)))
 
 			requests := map[pool.Op]int{}
