@@ -220,7 +220,7 @@ func ExampleMutex_Fence() {
 	// true
 }
 
-// A Mutex is not renewed, so the work must end before the lock expires.
+// The lock is renewed until Unlock.
 func ExampleMutex_Lock() {
 	ctx := context.Background()
 	mutex := redlatch.New(memory.New()).NewMutex("lock:cart:7")
@@ -248,7 +248,7 @@ func ExampleMutex_Lock_deadline() {
 	// taken: true
 }
 
-// A Mutex must be extended well before its lock expires.
+// A Mutex with WithExpiry is not renewed, so it must be extended well before its lock expires.
 func ExampleMutex_Extend() {
 	ctx := context.Background()
 	mutex := redlatch.New(memory.New()).NewMutex("nightly-report", redlatch.WithExpiry(3*time.Second))

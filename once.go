@@ -25,6 +25,7 @@ var errUnfinished = errors.New("the job has returned after its context had ended
 // After a success, the servers retain the lock until the duration d has passed since the call began. They also retain it for
 // 10 s after the job, or for d if that is shorter. Meanwhile, calls return false and nil, and hooks receive a [Skipped] event.
 // The duration d must be at least a second, and longer than the replicas start apart. Half the period is a good choice.
+// A tick is skipped if it comes while the job of the previous tick still runs, or while its lock is retained.
 //
 // The job runs at least once, and runs do not overlap, under the conditions of Do. A finished job runs again if the servers
 // lose the retained key, or if a standby misses it because it is frozen or cut off.

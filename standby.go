@@ -3,7 +3,6 @@ package redlatch
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/chans"
@@ -33,9 +32,9 @@ type standby struct {
 	mutex  *Mutex
 	called time.Time
 
-	owners    []string // the values that the latest poll has found
-	sawHolder bool     // two polls in a row have found the same value, so it is not that of a split vote
-	err       error    // why the latest poll has not acquired the lock; nil before the first one
+	holder    string // the result of sighting.holder for the latest poll
+	sawHolder bool   // two polls in a row have found the same holder
+	err       error  // why the latest poll has not acquired the lock; nil before the first one
 }
 
 // standBy implements [Mutex.enter] for Once. It returns dropin.ErrDone if the job has succeeded elsewhere.
@@ -81,7 +80,7 @@ func (s *standby) acquire(ctx context.Context) (*acquisition, error) {
 			m.notify(ctx, Event{Kind: Skipped, Took: s.elapsed()})
 			return nil, dropin.ErrDone
 		}
-		s.recordOwners(keys.owners)
+		s.recordHolder(keys.holder(m.locker.nodes.Rule))
 		if errors.Is(err, ErrConfig) || !s.pause(ctx) {
 			return nil, m.reportAcquire(ctx, s.called, nil, false, s.failure())
 		}
@@ -90,7 +89,7 @@ func (s *standby) acquire(ctx context.Context) (*acquisition, error) {
 
 // A sighting is what one poll has found on the nodes that have not granted the lock.
 type sighting struct {
-	owners   []string
+	owners   map[string]quorum.Set // the nodes of each value
 	retained quorum.Set
 	failed   quorum.Set
 }
@@ -99,6 +98,7 @@ type sighting struct {
 // nothing about its key. So read asks for that key, or it might expire unseen.
 func (s *standby) read(ctx context.Context, f *lease.Failure) (found sighting) {
 	m := s.mutex
+	found.owners = make(map[string]quorum.Set)
 	for _, r := range f.Nodes {
 		value := r.Owner
 		if r.Err != dropin.ErrOther {
@@ -112,7 +112,7 @@ func (s *standby) read(ctx context.Context, f *lease.Failure) (found sighting) {
 			found.retained = found.retained.With(r.Node)
 		}
 		if value != "" {
-			found.owners = append(found.owners, value)
+			found.owners[value] = found.owners[value].With(r.Node)
 		}
 	}
 	return found
@@ -124,12 +124,23 @@ func (found sighting) showSuccess(rule quorum.Rule) bool {
 	return found.retained != 0 && survey.Blocks(rule, found.retained|found.failed)
 }
 
-// recordOwners updates s.owners and s.sawHolder after a poll.
-func (s *standby) recordOwners(owners []string) {
-	for _, value := range owners {
-		s.sawHolder = s.sawHolder || slices.Contains(s.owners, value)
+// holder returns the value of the client that seems to hold the lock, or "". Different values without a quorum are those of a
+// split vote, which can last for several polls beside a slow node.
+func (found sighting) holder(rule quorum.Rule) string {
+	for value, nodes := range found.owners {
+		if len(found.owners) == 1 || rule.Judge(quorum.Votes{Yes: nodes}) == quorum.Won {
+			return value
+		}
 	}
-	s.owners = owners
+	return ""
+}
+
+// recordHolder updates s.holder and s.sawHolder after a poll.
+func (s *standby) recordHolder(value string) {
+	if value != "" && value == s.holder {
+		s.sawHolder = true
+	}
+	s.holder = value
 }
 
 // pause waits until the next poll is due. It returns false if the call must end instead.

@@ -31,8 +31,8 @@ func TestLockNamedLikeData(t *testing.T) {
 			"token":   l.Do(ctx, "cart:7", work, redlatch.WithFence()),
 			"polling": l.Do(ctx, "cart:7", work, redlatch.WithPolling(10*time.Millisecond)),
 		} {
-			if !errors.Is(err, redlatch.ErrTaken) || !strings.Contains(err.Error(), "its key never expires") {
-				t.Errorf("%s: got %v, want ErrTaken for a key that never expires", call, err)
+			if !errors.Is(err, redlatch.ErrConfig) || errors.Is(err, redlatch.ErrTaken) || !strings.Contains(err.Error(), "its key never expires") {
+				t.Errorf("%s: got %v, want only ErrConfig for a key that never expires", call, err)
 			}
 		}
 		expect.Held(t, nodes, "cart:7", "three apples")

@@ -160,6 +160,37 @@ func TestStandbyFinishesAnInterruptedJob(t *testing.T) {
 	}
 }
 
+// Two other standbys have split the vote, and wait for the third node.
+func TestSplitVoteDelaysNoJob(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		const split = 400 * time.Millisecond
+		for i, value := range []string{"first", "second"} {
+			_, err := w.Nodes[i].Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: value, Expiry: split})
+			w.Must(err)
+		}
+		k := newTick(w)
+		k.work = 0
+		k.call()
+		w.WantWithin(2*split, func() { k.want(1, 1, 0) })
+	})
+}
+
+func TestStrayKeyHidesNoHolder(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		w.Take(2)
+		k := newTick(w)
+		k.first = func(ctx context.Context, _ *replica) error {
+			w.Evict(0, 1)
+			time.Sleep(5 * time.Second)
+			return errJob
+		}
+		k.call()
+		time.Sleep(time.Second)
+		k.call()
+		k.want(2, 1, 1)
+	})
+}
+
 func TestStandbyThatLosesTheLockDuringItsDelayStaysOn(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		k := newTick(w)
