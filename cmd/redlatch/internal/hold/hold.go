@@ -132,7 +132,7 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 		err = w.errorOf(err)
 		w.reportDoubtfulHolder(err)
 	case ctx.Err() != nil: // ctx was cancelled while Hold was acquiring the lock
-		held.Release()
+		releaseUnfinished(held)
 		err = context.Cause(ctx)
 	default:
 		r := &run{Config: c, lock: held, extended: extended}

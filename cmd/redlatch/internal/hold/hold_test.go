@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/pool/memory"
 	"github.com/redlatch/redlatch/pool/pooltest"
@@ -54,6 +55,25 @@ func TestRetryMessageNamesRemainingTime(t *testing.T) {
 		c.Wait, c.Err = 10*time.Second, &out
 		if _, err := Run(t.Context(), c); !errors.Is(err, ErrNoQuorum) || !strings.HasSuffix(out.String(), "; retrying for 7s\n") {
 			t.Errorf("got %v and %q, want no quorum and a retry for 7s", err, &out)
+		}
+	})
+}
+
+// A signal can arrive just as the lock is granted. The command has not run, so the lock must not be retained.
+func TestInterruptAtTheGrantRetainsNothing(t *testing.T) {
+	onHungServer(t, func(t *testing.T, c Config, server *pooltest.Faulty) {
+		server.Resume()
+		ctx, cancel := context.WithCancel(t.Context())
+		c.Options = []redlatch.Option{redlatch.WithMinHold(time.Hour), redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
+			if e.Kind == redlatch.Acquired {
+				cancel()
+			}
+		})}
+		if _, err := Run(ctx, c); !errors.Is(err, context.Canceled) {
+			t.Errorf("got %v, want the cancellation", err)
+		}
+		if err := redlatch.New(server).Do(t.Context(), c.Name, func(context.Context) error { return nil }, redlatch.WithNoWait()); err != nil {
+			t.Errorf("got %v, want a free lock", err)
 		}
 	})
 }

@@ -119,13 +119,12 @@ func (r *run) environment() []string {
 // command has finished, a lost lock or a failed release only causes a warning, because the command did its work while the
 // lock was held.
 func (r *run) release(err error) error {
-	held := r.lock.Context()
-	lost := held.Err() != nil
+	lost := r.lock.Context().Err() != nil
 	tooLong := !r.finished && r.pastMaxHold()
 	failed := err != nil || tooLong || r.ended.ExitStatus() != 0
 	var released error
-	if failed && !lost { // release now, ignoring --min-hold
-		released = redlatch.FromContext(held).Unlock(held)
+	if failed && !lost {
+		released = releaseUnfinished(r.lock)
 	} else {
 		released = r.lock.Release()
 	}
@@ -140,6 +139,12 @@ func (r *run) release(err error) error {
 		r.printf("warning: %v", r.Servers.Explain(released))
 	}
 	return nil
+}
+
+// releaseUnfinished releases a lock at once. Held.Release would retain it for the minimum hold, which marks the job as done.
+func releaseUnfinished(lock *redlatch.Held) error {
+	held := lock.Context()
+	return redlatch.FromContext(held).Unlock(held)
 }
 
 // pastMaxHold reports whether MaxHold has passed. It checks the clock, because a timer can fire late.
