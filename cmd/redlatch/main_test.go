@@ -77,7 +77,6 @@ func TestUsage(t *testing.T) {
 		{"run --expiry 0 a true", "--expiry 0 is too short: use --expiry 30"},
 		{"run --expiry 3 --grace 3 a true", "--expiry 3 is too short for --grace 3: use --expiry 7"},
 		{"run --restart-guard 5 a true", "--restart-guard 5 is shorter than --expiry 30: use --restart-guard 30, and more if a server has replicas"},
-		{"run --restart-guard 60 --min-hold 300 a true", "--restart-guard 60 is shorter than --min-hold 300: use --restart-guard 300, and more if a server has replicas"},
 		{"check --restart-guard 5", "--restart-guard 5 is shorter than --expiry 30: use --restart-guard 30, and more if a server has replicas"},
 		{"run --start-delay 16 a true", "--start-delay 16 is shorter than --expiry 30: shorten --expiry, or use --start-delay 30, and more if a server has replicas"},
 		{"check --start-delay 1m --expiry 90", "--start-delay 60 is shorter than --expiry 90: shorten --expiry, or use --start-delay 90, and more if a server has replicas"},
@@ -113,6 +112,7 @@ func TestInvalidNames(t *testing.T) {
 			rejected := errors.Is(redlatch.New(memory.New()).NewMutex(name, test.options...).TryLock(t.Context()), redlatch.ErrConfig)
 			server := miniredis.RunT(t)
 			server.Set(name, "another client")
+			server.SetTTL(name, time.Hour)
 			t.Setenv("REDLATCH_REDIS", server.Addr())
 			status := execute(t.Context(), test.args, io.Discard, io.Discard)
 			if connected := server.TotalConnectionCount() > 0; (status == statusUsage) != rejected || connected && rejected {

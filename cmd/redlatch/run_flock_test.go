@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 )
 
 // Each flag of flock(1) works or is refused with a reason, and no setting is dropped in silence. Another client holds
@@ -14,6 +15,7 @@ import (
 func TestFlagsOfFlock(t *testing.T) {
 	server := newServer(t)
 	server.Set("job", "another client")
+	server.SetTTL("job", time.Hour)
 	t.Setenv("REDLATCH_REDIS", server.Addr())
 	for _, test := range []struct {
 		args   string // '' is an empty argument
@@ -58,6 +60,7 @@ func TestFlagsOfFlock(t *testing.T) {
 func TestVariableWithoutEffect(t *testing.T) {
 	server := newServer(t)
 	server.Set("job", "another client")
+	server.SetTTL("job", time.Hour)
 	t.Setenv("REDLATCH_REDIS", server.Addr())
 	t.Setenv("REDLATCH_MAX_HOLD", "60")
 	t.Setenv("REDLATCH_VERSION", "0.2.0") // as in a Dockerfile
