@@ -44,9 +44,9 @@ with SETNX.
 
 If readers hold the lock, as with redlatch run --shared, all of them lose it.
 
-With redlatch run --min-hold, a lock can remain after the command has ended.
-Break releases such a lock at once. Another client can then run the command
-again.
+With --once or --min-hold, redlatch run retains a lock after the command has
+ended. Break releases such a lock at once. Another client can then run the
+command again.
 
 During a move between servers, a client of another stage can hold the lock
 without a majority of your servers. Break then changes nothing, and names the

@@ -27,10 +27,10 @@ Redlatch returns the exit status of the command, or 128 plus the number of the
 signal that has ended it. If redlatch itself fails, the exit status is
 
       1    another client holds the lock, with -n or -w; -E changes this status
-     64    invalid flags or arguments
-     69    too few servers can grant the lock; without -n, redlatch first
-           retries for up to the time of --expiry, unless no retry can help
-     75    the lock was lost, and the command was ended or not started
+     64    invalid flags or arguments, or NAME is a key that is not a lock
+     69    too few servers can grant the lock; if a retry can help, redlatch
+           first retries for up to --expiry, or with --once until -w ends
+     75    the lock was lost, or the command of --once was stopped and exited 0
     124    the command was ended after --max-hold
     126    the command cannot be run
     127    the command was not found`

@@ -35,6 +35,7 @@ type runFlags struct {
 	expiry, grace     seconds
 	minHold, maxHold  seconds
 	guard, delay      seconds
+	once              seconds
 	noFence, shared   bool
 	shell             string
 }
@@ -56,6 +57,7 @@ func newRun() *cobra.Command {
 	flags.VarP(&f.wait, "wait", "w", "wait for a holder for at most this many `seconds` (default: no limit)")
 	flags.VarP(&integer{&f.conflict, 0, 255}, "conflict-exit-code", "E", "the exit `status` if another client holds the lock")
 	flags.StringVarP(&f.shell, "command", "c", "", "run this `text` with sh -c")
+	flags.Var(&f.once, "once", "stand by until one host has succeeded; then skip for this many `seconds`")
 	flags.BoolVarP(&f.shared, "shared", "s", false, "run as a reader, beside other readers")
 	flags.Var(&integer{&f.permits, 1, pool.MaxPermits}, "permits", "let this `number` of commands run at the same time, up to 1024")
 	flags.Var(&f.grace, "grace", "wait this many `seconds` between SIGTERM and SIGKILL, and for processes that outlive the command")
@@ -63,7 +65,7 @@ func newRun() *cobra.Command {
 	flags.Var(&f.minHold, "min-hold", "if the command succeeds, keep the lock for at least this many `seconds` (default 0)")
 	flags.Var(&f.maxHold, "max-hold", "end the command after this many `seconds` (default: no limit)")
 	flags.Var(&f.guard, "restart-guard", "after a restart or a failover, a server grants no locks for this many `seconds`; 0: no protection (default: a pause after a restart)")
-	flags.Var(&f.delay, "start-delay", "hold the lock for this many `seconds` before the command starts (default: no delay)")
+	flags.Var(&f.delay, "start-delay", "hold the lock for this many `seconds` before the command starts (default 0)")
 	flags.BoolVar(&f.noFence, "no-fence", false, "do not set REDLATCH_FENCE, so that the servers need not allow TIME")
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "log the events of the lock to stderr")
 	recordFlags(flags, valueFlags...)
@@ -89,7 +91,7 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	if version, _ := cmd.Flags().GetBool("version"); version {
 		return printVersion(cmd)
 	}
-	if err := cmp.Or(f.checkShared(args[0]), checkFlockFlags(cmd.Flags(), f.permits)); err != nil {
+	if err := cmp.Or(f.checkOnce(), f.checkShared(args[0]), checkFlockFlags(cmd.Flags(), f.permits)); err != nil {
 		return err
 	}
 	config, err := f.config(args[0], cmd.Flags().Args())
@@ -176,6 +178,7 @@ func (f *runFlags) config(name string, arguments []string) (hold.Config, error) 
 		Name: name, Permits: f.permits, Command: command, Environment: withoutPasswords(os.Environ()), Wait: wait, Expiry: time.Duration(f.expiry), Grace: time.Duration(f.grace),
 		Options: options,
 		MaxHold: time.Duration(f.maxHold), StartDelay: time.Duration(f.delay), NoFence: f.noFence || f.shared, Shared: f.shared,
+		Once:     time.Duration(f.once),
 		Watchdog: helper(self, watchdogName),
 		Witness:  func() *exec.Cmd { return helper(self, job.WitnessName) },
 	}, nil
@@ -221,7 +224,7 @@ func (f *runFlags) status(ended syscall.WaitStatus, err error) error {
 	switch {
 	case errors.Is(err, redlatch.ErrMaxHold):
 		return &statusError{statusMaxHold, fmt.Errorf("the command was ended after --max-hold %s", wording.Duration(time.Duration(f.maxHold)))}
-	case errors.Is(err, hold.ErrNotStarted):
+	case errors.Is(err, hold.ErrNotStarted), errors.Is(err, hold.ErrStopped):
 		return &statusError{statusLost, err}
 	case errors.Is(err, redlatch.ErrLost): // must precede ErrNoQuorum, because an error can match both
 		return &statusError{statusLost, fmt.Errorf("the command was ended: %w", err)}

@@ -7,7 +7,7 @@ const runHelp = `{{firstParagraph .}}
 
 Examples:
   redlatch run report -- ./report.sh            # wait for the lock
-  redlatch run -n -E 99 report -- ./report.sh   # exit with 99 if it is held
+  redlatch run --once 5m -w 10m sync ./sync.sh  # on one host, every 10 minutes
   redlatch run -w 1m30s backup -c 'pg_dump shop > shop.sql'   # use a shell
 
 {{.UsageString}}
@@ -15,7 +15,6 @@ Examples:
 
 Redlatch cannot end a job behind a client such as docker exec, kubectl exec or
 ssh, so the job can continue without the lock. Run redlatch on the far side.
-
 In a systemd unit, set KillMode=mixed, or the command receives SIGTERM twice.
 
 The manual covers variables, signals, the terminal, failovers and addresses.

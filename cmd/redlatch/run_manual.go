@@ -9,6 +9,10 @@ command has ended. So the command runs on one machine at a time.
 A duration is a number of seconds, such as 90 or 0.5, or has units, such as
 500ms, 1m30s, 1d12h or 1w. A day is 24 hours.
 
+Cron jobs:
+
+` + onceHelp + `
+
 The command:
 
 The command runs in its own process group, and without a shell unless you use -c
@@ -85,6 +89,9 @@ servers, the pause after a restart, and the restart guard on stderr. Without
 nested run. If -n or -w gives up on a lock that a failed server might have
 granted, redlatch names that server, even with -E 0.
 
+If redlatch gives up on a key that never expires, or that holds other data such
+as a hash, the status is 64, whatever -E says.
+
 Do not nest runs for one lock, because the inner run waits for the outer one.
 Even a reader inside a reader does so if a writer waits between them.
 
@@ -125,23 +132,25 @@ one.
 --restart-guard 0 turns all of that off.
 
 The default does not cover a run that begins after a failover, a lock that
---min-hold retains, or an append-only file that has lost writes. For those, give
-all clients of the lock --start-delay or --restart-guard, which replace the
-default. The time must cover their longest --expiry, plus the time for which an
-old master keeps serving after a failover. To test a value, pass it to redlatch
-check.
+--once or --min-hold retains, or an append-only file that has lost writes. For
+those, give all clients of the lock --start-delay or --restart-guard, which
+replace the default. The time must cover their longest --expiry, plus the time
+for which an old master keeps serving after a failover. To test a value, pass it
+to redlatch check.
 
 With --start-delay, redlatch holds the lock for that time before it starts the
 command. -n, -w and --max-hold do not count the delay. --min-hold counts it, but
 the delay does not protect a retained lock. A signal during the delay releases
 the lock, and redlatch exits with 128 plus the number of the signal.
 
---restart-guard must also cover the longest --min-hold. The guard needs INFO and
-TIME in scripts, and on a Redis Cluster a NAME with the hash tag {redlatch}, as
-in app:{redlatch}:report. Its waiting period begins when a client first uses the
-guard on a new, restarted or promoted server. With -n, that first run fails with
-the status 69, even if the restart was long ago. To avoid this, run redlatch
-check with the same --restart-guard every minute.
+--restart-guard protects a retained lock only if it lasts as long as --once or
+--min-hold. A shorter guard prevents overlaps, but a finished job can run again.
+
+The guard needs INFO and TIME in scripts, and on a Redis Cluster a NAME with the
+hash tag {redlatch}, as in app:{redlatch}:report. Its waiting period begins when
+a client first uses the guard on a new, restarted or promoted server. With -n,
+that first run fails with the status 69, even if the restart was long ago. To
+avoid this, run redlatch check with the same --restart-guard every minute.
 
 ` + flockHelp + `
 
@@ -156,9 +165,9 @@ const runExamples = `  # Wait for the lock, and then run the script.
   # Do not wait, and exit with 99 if another machine runs the script.
   redlatch run -n -E 99 nightly-report -- ./report.sh
 
-  # Run once, although the crontabs of several hosts start it
+  # Finish once, although the crontabs of several hosts start it
   # every 10 minutes.
-  redlatch run -n -E 0 --min-hold 300 clean-up -- ./clean-up.sh
+  redlatch run --once 5m -w 10m clean-up -- ./clean-up.sh
 
   # Run one migration at a time, even through a failover
   # of a Redis Cluster.

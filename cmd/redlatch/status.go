@@ -41,8 +41,8 @@ details, use redlatch list.
 
 With several servers, status also shows the answer of each server.
 
-With --min-hold, redlatch run can keep a lock after its command has ended.
-Status then shows the last holder.
+With --once or --min-hold, redlatch run retains a lock after its command has
+ended. Status then shows the last holder.
 
 With --watch, status asks once a second until you interrupt it, and prints the
 state when it has changed. So it can miss a short holder. In a terminal, it

@@ -17,6 +17,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/program"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
+	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/owner"
 )
 
@@ -40,6 +41,7 @@ type Config struct {
 	Options []redlatch.Option // further options of the lock
 
 	StartDelay time.Duration // how long to hold the lock before the command starts; not a part of Wait
+	Once       time.Duration // the duration of redlatch.Locker.Once; 0: an ordinary lock
 	NoFence    bool          // do not ask for a fencing token
 	Shared     bool          // hold the lock as a reader; requires NoFence
 
@@ -67,6 +69,8 @@ var (
 	ErrNotRun = errors.New("the command cannot be run")
 	// ErrNotStarted means that the delay before the command was cut short, usually because the lock was lost.
 	ErrNotStarted = errors.New("the command was not started")
+	// ErrStopped means that the command of Config.Once has exited with 0 after a signal, as many do when they stop early.
+	ErrStopped = errors.New("the command has exited with 0 after a signal, so the job does not count as finished")
 )
 
 // Run waits for the lock, and runs the command with the standard input and output of this process. It releases the lock
@@ -81,7 +85,10 @@ var (
 //
 // If the terminal has sent a signal only to the command, Run finally sends it to the group of this process.
 //
-// If the command was not started, Run returns one of these errors:
+// With Config.Once, Run stands by instead of waiting in the queue. If the job has succeeded elsewhere, Run returns the
+// result of a command that has exited with 0. If its own command does so after a signal, Run returns ErrStopped.
+//
+// Otherwise, if the command was not started, Run returns one of these errors:
 //
 //   - an error that matches ErrNoQuorum, ErrNotRun or ErrNotStarted
 //   - context.Cause(ctx), if ctx was cancelled
@@ -112,6 +119,9 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 			}
 		}),
 	}, c.Options...)
+	if c.Once > 0 {
+		options = append(options, redlatch.WithMinHold(c.Once), standBy)
+	}
 	if c.Shared {
 		options = append(options, redlatch.WithShared())
 	}
@@ -128,6 +138,8 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 	held, err := locker.Hold(w.ctx, c.Name, options...)
 	w.end()
 	switch {
+	case err == dropin.ErrDone:
+		err = context.Cause(ctx) // nil, unless a signal has arrived
 	case err != nil:
 		err = w.errorOf(err)
 		w.reportDoubtfulHolder(err)
@@ -148,6 +160,9 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 	}
 	return result, err
 }
+
+// standBy is an option that makes redlatch.Locker.Hold acquire the lock as Once does.
+func standBy(m *redlatch.Mutex) { dropin.Of(m).Settings.Once = true }
 
 // renewalLimit returns for how long the lock is renewed, or 0 for no limit. That limit frees the lock from a process that
 // redlatch cannot kill. It follows the latest SIGKILL, because the library ignores --min-hold for a lock that has reached it.

@@ -73,13 +73,10 @@ func (w *waiter) watchProgress() *progress {
 // countDown tells when the command starts. On a terminal, it updates a status line until progress.end is called.
 // Elsewhere, it prints one line, and returns nil.
 func (w *waiter) countDown(delay time.Duration) *progress {
-	text := func(left time.Duration) string {
-		return fmt.Sprintf("acquired %s: the command starts in %s, after --start-delay", display.Text(w.Name), wording.Duration(left))
-	}
 	if w.Terminal == nil {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.printf("%s", text(delay))
+		w.printf("%s", w.startText(delay))
 		return nil
 	}
 	ctx, stop := context.WithCancel(w.ctx)
@@ -89,7 +86,7 @@ func (w *waiter) countDown(delay time.Duration) *progress {
 		defer w.removeLine()
 		for {
 			w.mu.Lock()
-			w.showLine(text(max(0, time.Until(start).Round(time.Second))))
+			w.showLine(w.startText(time.Until(start).Round(time.Second)))
 			w.mu.Unlock()
 			select {
 			case <-time.After(nextProgress):
@@ -99,6 +96,15 @@ func (w *waiter) countDown(delay time.Duration) *progress {
 		}
 	}()
 	return p
+}
+
+// startText tells that the command starts after the given time, and why not earlier.
+func (w *waiter) startText(left time.Duration) string {
+	reason := "after --start-delay"
+	if w.StartDelay == 0 {
+		reason = "when the previous holder must have stopped"
+	}
+	return fmt.Sprintf("acquired %s: the command starts in %s, %s", display.Text(w.Name), wording.Duration(max(0, left)), reason)
 }
 
 // pauseAfter returns the pause that follows the given one, which is 0 at first.
@@ -148,6 +154,9 @@ func (w *waiter) subject() string {
 // describe returns the text of the status line. The current holder is known to have held the lock for at least heldFor.
 // The caller holds mu.
 func (w *waiter) describe(l status.Lock, heldFor time.Duration) string {
+	if !w.takeover.IsZero() {
+		return w.startText(time.Until(w.takeover).Round(time.Second))
+	}
 	text := w.subject()
 	if l.Age.Held != nil {
 		heldFor = max(heldFor, time.Duration(*l.Age.Held)*time.Millisecond)

@@ -29,6 +29,7 @@ type run struct {
 	job         *job.Job // nil unless the command has started
 	ended       syscall.WaitStatus
 	finished    bool // the command has exited by itself under the lock, so its status counts whatever happens later
+	stopped     bool // the command was told to stop, so the status 0 does not prove that it has done its work
 	ctrlC       bool // the command has received a Ctrl-C that has also interrupted the caller of redlatch
 	interrupted bool // redlatch has received SIGINT after the command's end
 }
@@ -68,9 +69,13 @@ func (r *run) run(p program.Program) error {
 
 	held := r.lock.Context()
 	environment := r.environment()
+	witness := job.WitnessConfig{
+		Command: func() *exec.Cmd { return watchdog.WaitFor(r.Witness()) },
+		Always:  r.Once > 0,
+	}
 	err = p.Start(func(cmd *exec.Cmd) (err error) {
 		cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = environment, os.Stdin, os.Stdout, os.Stderr
-		r.job, err = job.Start(held, cmd, func() *exec.Cmd { return watchdog.WaitFor(r.Witness()) })
+		r.job, err = job.Start(held, cmd, witness)
 		return err
 	})
 	if err != nil {
@@ -121,7 +126,8 @@ func (r *run) environment() []string {
 func (r *run) release(err error) error {
 	lost := r.lock.Context().Err() != nil
 	tooLong := !r.finished && r.pastMaxHold()
-	failed := err != nil || tooLong || r.ended.ExitStatus() != 0
+	stoppedEarly := r.Once > 0 && r.stopped && r.ended.ExitStatus() == 0
+	failed := err != nil || tooLong || stoppedEarly || r.ended.ExitStatus() != 0
 	var released error
 	if failed && !lost {
 		released = releaseUnfinished(r.lock)
@@ -137,6 +143,9 @@ func (r *run) release(err error) error {
 		return r.Servers.Explain(released)
 	case released != nil:
 		r.printf("warning: %v", r.Servers.Explain(released))
+	}
+	if stoppedEarly {
+		return ErrStopped
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ type state int
 
 const (
 	running   state = iota + 1 // the command works
+	settling                   // the command of Once has exited with 0, and a signal that has caused this can still arrive
 	draining                   // SIGTERM was forwarded, and a process that ran at that time still works
 	lingering                  // the command has ended, and the remaining processes have Grace to end by themselves
 	ending                     // redlatch has sent a SIGTERM of its own, and SIGKILL follows after Grace
@@ -20,9 +21,10 @@ type event int
 const (
 	sigterm event = iota + 1 // redlatch has received SIGTERM
 	exited                   // the command has ended
+	claimed                  // the command of Once has exited with 0; accompanies exited
 	lost                     // the lock was lost, or is about to expire
 	overdue                  // MaxHold has passed
-	timeUp                   // Grace has passed since the state began, or the deadline for SIGKILL has come
+	timeUp                   // the time of the state has passed, or the deadline for SIGKILL has come
 
 	// A search finds the following events after the command has ended: see [job.Survey].
 	gone        // all processes have ended
@@ -36,9 +38,15 @@ const (
 var transitions = map[state]map[event]state{
 	running: {
 		sigterm: draining,
+		claimed: settling,
 		exited:  lingering,
 		lost:    ending,
 		overdue: ending,
+	},
+	settling: {
+		sigterm: draining,
+		lost:    ending,
+		timeUp:  lingering,
 	},
 	draining: { // has no time limit of its own, because a second SIGTERM could abort the shutdown of a worker
 		sigterm:     draining,

@@ -19,7 +19,7 @@ type supervisor struct {
 	state  state
 	exit   <-chan struct{}  // nil after the event exited
 	timer  <-chan time.Time // for the event timeUp
-	poll   <-chan time.Time // when to search; nil in the state running
+	poll   <-chan time.Time // when to search; nil in the states running and settling
 	polls  backoff
 	probe  <-chan time.Time // when to call warn; nil after the warning
 	probes backoff
@@ -51,6 +51,9 @@ func (s *supervisor) supervise() {
 func (s *supervisor) await() []event {
 	select {
 	case received := <-s.signals:
+		if s.state == running || s.state == settling {
+			s.stopped = true
+		}
 		if received == syscall.SIGTERM {
 			return []event{sigterm}
 		}
@@ -58,10 +61,7 @@ func (s *supervisor) await() []event {
 	case key := <-s.job.CtrlC():
 		s.job.PassOn(key)
 	case <-s.exit:
-		s.exit, s.poll = nil, time.After(0)
-		s.finished = s.state == running && s.exitedInTime()
-		s.signalled = s.signalled || s.job.MissedSignal() != 0
-		return []event{exited}
+		return s.recordExit()
 	case <-s.ifAwaited(lost, s.lock.Context().Done()):
 		return []event{lost}
 	case <-s.ifAwaited(overdue, s.limit.Done()):
@@ -78,6 +78,19 @@ func (s *supervisor) await() []event {
 	return nil
 }
 
+// recordExit notes how the command has ended, and returns the resulting events.
+func (s *supervisor) recordExit() []event {
+	s.exit, s.poll = nil, time.After(0)
+	s.finished = s.state == running && s.exitedInTime()
+	if s.job.MissedSignal() != 0 {
+		s.signalled, s.stopped = true, true
+	}
+	if s.Once > 0 && s.job.Status().ExitStatus() == 0 {
+		return []event{claimed, exited}
+	}
+	return []event{exited}
+}
+
 // ifAwaited returns the channel of an event, or nil if the event has no effect. A closed channel is always ready.
 func (s *supervisor) ifAwaited(e event, occurred <-chan struct{}) <-chan struct{} {
 	if _, found := transitions[s.state][e]; !found {
@@ -91,6 +104,8 @@ func (s *supervisor) enter(next state) {
 	s.state, s.timer = next, nil
 	s.poll, s.polls = time.After(0), backoff{time.Millisecond, longestPoll}
 	switch next {
+	case settling:
+		s.timer, s.poll = time.After(signalLag), nil
 	case draining:
 		s.job.Terminate()
 	case lingering:
@@ -104,6 +119,10 @@ func (s *supervisor) enter(next state) {
 		}
 	}
 }
+
+// signalLag is how much later than the command's exit redlatch can learn of the signal that has caused it. A shutdown
+// signals each process itself, in any order. If the exit was a true success, the price is a second run of the job.
+const signalLag = 100 * time.Millisecond
 
 // end implements the beginning of the state ending.
 func (s *supervisor) end() {

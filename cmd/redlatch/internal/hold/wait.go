@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 	"sync"
 	"time"
@@ -20,7 +21,7 @@ import (
 )
 
 // A waiter monitors the servers while Run waits for the lock. If too many servers fail, and do not recover within
-// Config.Expiry, the waiter makes Run give up.
+// Config.Expiry, the waiter makes Run give up. A standby does not give up, because all hosts would drop the job together.
 type waiter struct {
 	Config
 	ctx      context.Context // the context of the call that acquires the lock
@@ -28,7 +29,6 @@ type waiter struct {
 	detach   func() bool // keeps a later signal from ending ctx, which would shorten the wait for the release
 	start    time.Time
 	progress *progress // nil if Run does not wait
-	acquired bool      // the lock was acquired, so Hold can only be waiting for a delay
 
 	mu          sync.Mutex
 	ended       bool        // the wait has ended; guarded by mu
@@ -36,6 +36,7 @@ type waiter struct {
 	quorumTimer *time.Timer // cancels ctx when it fires; nil while enough servers work; guarded by mu
 	lineShown   bool        // the terminal shows a status line; guarded by mu
 	warned      bool        // the user was warned about a conflicting configuration; guarded by mu
+	takeover    time.Time   // when a standby starts the command; zero unless it holds the lock; guarded by mu
 
 	pauses        []pause // of each server; guarded by mu
 	pauseReported bool    // guarded by mu
@@ -74,20 +75,37 @@ func (w *waiter) stopWatching() {
 // onEvent is the hook that receives the lock's events. It warns the user if another client has a conflicting
 // configuration, and reports the start delay.
 func (w *waiter) onEvent(_ context.Context, e redlatch.Event) {
-	switch e.Kind { // these events come from the goroutine of Run
-	case redlatch.Acquired: // the short delay on a new server has no event of its own
+	switch {
+	case e.Kind == redlatch.ConfigurationConflict:
+		w.warnOfConflict(e.Err)
+	case w.Once > 0: // the wait does not end with Acquired, because a standby that loses the lock stands by again
+		w.followTakeover(e)
+	case e.Kind == redlatch.Acquired: // like Delaying, this event comes from the goroutine of Run
 		w.stopWatching() // from now on, the renewal judges the servers
-		w.acquired = true
-		return
-	case redlatch.Delaying:
+	case e.Kind == redlatch.Delaying:
 		w.progress = w.countDown(e.Delay)
-		return
 	}
+}
+
+// followTakeover updates w.takeover after an event.
+func (w *waiter) followTakeover(e redlatch.Event) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if e.Kind == redlatch.ConfigurationConflict && !w.warned {
+	switch e.Kind {
+	case redlatch.Delaying:
+		w.takeover = time.Now().Add(e.Delay)
+	case redlatch.Lost:
+		w.takeover = time.Time{}
+	}
+}
+
+// warnOfConflict prints the error of a ConfigurationConflict event, but only once.
+func (w *waiter) warnOfConflict(err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.warned {
 		w.warned = true
-		w.printf("%v; run redlatch check for a report", w.Servers.Explain(e.Err))
+		w.printf("%v; run redlatch check for a report", w.Servers.Explain(err))
 	}
 }
 
@@ -117,10 +135,21 @@ func (w *waiter) observe(server int, failure error) {
 		w.quorumTimer.Stop()
 		w.quorumTimer = nil
 	case noQuorum && w.quorumTimer == nil && w.Wait != 0:
-		timer := time.AfterFunc(w.Expiry, func() { w.cancel(ErrNoQuorum) })
+		timer := time.AfterFunc(w.patience(), func() { w.cancel(ErrNoQuorum) })
 		w.quorumTimer = timer
 		time.AfterFunc(reportDelay, func() { w.reportNoQuorum(timer) })
 	}
+}
+
+// forever is a time that does not pass.
+const forever time.Duration = math.MaxInt64
+
+// patience returns for how long too few servers may work before the waiter makes Run give up.
+func (w *waiter) patience() time.Duration {
+	if w.Once > 0 {
+		return forever
+	}
+	return w.Expiry
 }
 
 // reportDelay is how long redlatch waits before it prints that too few servers can grant the lock. The delay avoids
@@ -133,11 +162,15 @@ const reportDelay = 100 * time.Millisecond
 func (w *waiter) reportNoQuorum(timer *time.Timer) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	limit := w.Expiry
+	limit := w.patience()
 	if w.Wait > 0 { // a silent server has already used up a part of the time
 		limit = min(limit, w.Wait-time.Since(w.start).Truncate(time.Second))
 	}
-	if !w.ended && w.quorumTimer == timer && limit > 0 {
+	switch {
+	case w.ended, w.quorumTimer != timer, limit <= 0:
+	case limit == forever:
+		w.printf("%v; retrying", w.reason())
+	default:
 		w.printf("%v; retrying for %s", w.reason(), wording.Duration(limit))
 	}
 }
@@ -181,7 +214,7 @@ func (w *waiter) errorOf(err error) error {
 	switch {
 	case cause != nil && cause != ErrNoQuorum: // the caller's context is done
 		return cause
-	case w.acquired:
+	case errors.Is(err, redlatch.ErrLost): // during the delay before the command
 		return fmt.Errorf("%w: %w", ErrNotStarted, w.Servers.Explain(err))
 	case w.noQuorum() && (errors.Is(err, redlatch.ErrNoQuorum) || !errors.Is(err, redlatch.ErrConfig)):
 		return w.reason()

@@ -62,8 +62,8 @@ var stopSignals = []syscall.Signal{syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIG
 
 // newControl returns a control. Call it before the program starts, so that the program does not inherit ignored stop
 // signals, as from the command substitution of an interactive shell. Its reads from the terminal would fail.
-func newControl(witnessCommand func() *exec.Cmd) *control {
-	c := &control{terminal: openTerminal(), witnessCommand: witnessCommand}
+func newControl(witness WitnessConfig) *control {
+	c := &control{terminal: openTerminal(), witnessCommand: witness.Command}
 	if c.terminal == nil {
 		return c
 	}
@@ -72,8 +72,8 @@ func newControl(witnessCommand func() *exec.Cmd) *control {
 	c.checks = time.Tick(checkInterval)
 	signal.Notify(c.signals, syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU, syscall.SIGCONT, syscall.SIGWINCH)
 	c.peers = findPeers()
-	if c.peers == waitingPeers {
-		c.witness = startWitness(witnessCommand())
+	if c.peers == waitingPeers || c.peers == noPeers && witness.Always {
+		c.witness = startWitness(witness.Command())
 		c.ctrlC = make(chan CtrlC, 1)
 		c.hangUp = make(chan struct{}, 1)
 		c.settings = c.terminal.settings()

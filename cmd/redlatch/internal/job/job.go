@@ -40,10 +40,7 @@ type Job struct {
 // the program runs, the SIGUSR1 and SIGUSR2 of this process go to the program.
 //
 // Ctrl-Z stops both the program and this process. When this process resumes, so does the program, unless ctx is done.
-//
-// The function witness returns a new command that calls [Witness] with its standard input and output. The Job needs it only
-// at a terminal, below a caller that waits.
-func Start(ctx context.Context, cmd *exec.Cmd, witness func() *exec.Cmd) (*Job, error) {
+func Start(ctx context.Context, cmd *exec.Cmd, witness WitnessConfig) (*Job, error) {
 	j := &Job{ended: make(chan struct{}), closing: make(chan struct{}), done: make(chan struct{})}
 	j.sent.forwarded = make(map[syscall.Signal]bool)
 	started := make(chan error)

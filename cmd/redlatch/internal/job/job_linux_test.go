@@ -16,7 +16,7 @@ import (
 // before or after Start returns. The test starts many programs, so that both cases occur.
 func TestStartKeepsProgramStopped(t *testing.T) {
 	for range 100 {
-		j, err := job.Start(t.Context(), exec.Command("sh", "-c", "kill -STOP $$"), idleWitness)
+		j, err := job.Start(t.Context(), exec.Command("sh", "-c", "kill -STOP $$"), job.WitnessConfig{Command: idleWitness})
 		if err != nil {
 			t.Fatal(err)
 		}

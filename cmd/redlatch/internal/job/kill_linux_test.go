@@ -35,7 +35,7 @@ func TestKillNeedsNoSearch(t *testing.T) {
 			defer output.Close()
 			cmd := exec.Command("sh", "-c", "timeout 60 sh -c 'echo ready; exec sleep 60'; true")
 			cmd.Stdout = w
-			j, err := Start(t.Context(), cmd, func() *exec.Cmd { return exec.Command("true") })
+			j, err := Start(t.Context(), cmd, WitnessConfig{Command: func() *exec.Cmd { return exec.Command("true") }})
 			w.Close()
 			if err != nil {
 				t.Fatal(err)

@@ -15,6 +15,13 @@ import (
 // WitnessName is the name that the process of a witness must have, so that a nested job recognizes it.
 const WitnessName = "witness"
 
+// A WitnessConfig tells a [Job] how and when to start a witness. By default, the Job needs one only at a terminal, below a
+// caller that waits.
+type WitnessConfig struct {
+	Command func() *exec.Cmd // returns a new command that calls [Witness] with its standard input and output
+	Always  bool             // also at a prompt, so that [Job.MissedSignal] reports a Ctrl-C that the program has handled
+}
+
 // A witness is an idle child process in the program's group. The terminal signals only the group in the foreground, and
 // the program can handle those signals without a trace. The witness handles none of them: Ctrl-C and a closed terminal
 // kill it, and Ctrl-Z stops it. The zero value has no process.

@@ -17,6 +17,9 @@ var words = strings.NewReplacer(
 	"WithFence does not", "fencing tokens do not",
 	"WithFence", "fencing tokens",
 
+	"the duration of Once", "--once",
+	"Once does not work with WithPermits, WithShared or WithValue", "--once does not work with --permits or --shared",
+
 	"WithRestartGuard(%v)", "--restart-guard %v",
 	"WithRestartGuard", "--restart-guard",
 	"WithStartDelay(%v)", "--start-delay %v",

@@ -41,6 +41,7 @@ func TestStyle(t *testing.T) {
 		{message.Errorf("use WithRestartGuard(%v) or longer", time.Hour), "use --restart-guard 1h or longer"},
 		{message.Errorf("locks cannot use WithFence here"), "locks cannot use fencing tokens here"},
 		{message.Errorf("leave out WithShared"), "leave out --shared"},
+		{message.Errorf("the duration of Once is %v", time.Millisecond), "--once is 0.001s"},
 		{message.Errorf("leave out WithFence"), "add --no-fence, or use another server"},
 		{message.Errorf("leave out WithRestartGuard and use WithStartDelay"), "leave out --restart-guard and use --start-delay"},
 		{message.Errorf("use WithStartDelay(%v) or longer", 16*time.Second), "use --start-delay 16s or longer"},

@@ -1,0 +1,57 @@
+//go:build unix
+
+package main
+
+import "time"
+
+// onceHelp is the part of the manual of redlatch run about --once.
+const onceHelp = `With --once, several hosts start the same job at the same time, as from their
+crontabs. One host runs the command, and the others stand by until it has
+succeeded. If the command fails or is stopped, or if its host dies or loses the
+lock, a standby runs the command. So the status 0 means that the job has
+succeeded, here or elsewhere. A host whose command has failed exits with that
+status, and does not try again.
+
+After a success, the servers retain the lock until the time of --once has passed
+since that run began. They also retain it for 10 seconds after the command, or
+for the time of --once if that is shorter. Meanwhile, other runs exit with 0.
+Half the period of the job is a good value. The job runs at least once: it runs
+again if its host dies just after the work, if the servers lose the retained
+lock, or if a standby is frozen or cut off for that time.
+
+A standby asks the servers about every 2 seconds, even through an outage, until
+-w ends. The status is then 1, or 69 in an outage. Pass one period to -w, or the
+runs pile up while the job hangs. If a standby takes over, it holds the lock for
+one --expiry before it starts the command, because the other host may still be
+working. Without a terminal or -v, redlatch prints nothing about either.
+
+A command that exits with 0 after INT, TERM, HUP or QUIT has not finished, so
+the status is 75, and a standby takes over. That includes Ctrl-C, and a signal
+that reaches redlatch up to 0.1 seconds after the exit, since a shutdown signals
+all processes together. Redlatch cannot see a signal that kill(1) sends only to
+the command.
+
+To let a job finish through a shutdown, keep the signal from redlatch. In
+Kubernetes, use a preStop hook that sleeps for as long as the job can take, and
+a longer terminationGracePeriodSeconds. In a systemd unit, use
+KillSignal=SIGCONT and a long TimeoutStopSec.
+
+--once cannot be combined with --min-hold, --permits, --shared or -E 0.`
+
+// checkOnce returns a *usageError if --once is too short, or conflicts with another flag.
+func (f *runFlags) checkOnce() error {
+	switch {
+	case !f.flags.Changed("once"):
+	case time.Duration(f.once) < time.Second:
+		return usageErrorf("--once %v is too short: use half the period of the job, and at least 1", &f.once)
+	case f.minHold > 0:
+		return usageErrorf("--once cannot be combined with --min-hold %v: leave out --min-hold, since --once retains the lock too", &f.minHold)
+	case f.permits > 1:
+		return usageErrorf("--once cannot be combined with --permits %d: leave out one of them", f.permits)
+	case f.shared:
+		return usageErrorf("--once cannot be combined with --shared: leave out one of them")
+	case f.conflict == 0:
+		return usageErrorf("--once cannot be combined with -E 0: leave out -E, since the status 0 means that the job has succeeded")
+	}
+	return nil
+}

@@ -1,0 +1,87 @@
+package main
+
+import (
+	"fmt"
+	"syscall"
+	"testing"
+)
+
+// runOnce runs the file script.
+const runOnce = `$redlatch run --once 1h --grace 60 --expiry 200 job sh script 2>stderr; echo $? >status`
+
+// stoppable is a script that exits with 0 at a signal. It writes its own ID and that of redlatch to files.
+const stoppable = `trap 'exit 0' INT TERM HUP QUIT; echo $PPID >parent; echo $$ >pid; echo ready; while :; do sleep 0.01; done 2>/dev/null`
+
+// wantStatus checks the end of runOnce: the lock is retained only for the status 0.
+func (h *host) wantStatus(want int) {
+	h.Helper()
+	if h.number("status") != want || h.retained() != (want == 0) || h.server.Exists("job") != (want == 0) {
+		h.Errorf("%s, want the status %d", h.summary(), want)
+	}
+}
+
+func TestOnceRetainsOnlyASuccess(t *testing.T) {
+	t.Parallel()
+	for _, status := range []int{0, 3} {
+		h := newHost(t, map[string]string{"script": fmt.Sprint("exit ", status)})
+		h.start(runOnce)
+		h.wantStatus(status)
+		h.want("stderr", "")
+	}
+}
+
+func TestOnceAfterASignal(t *testing.T) {
+	t.Parallel()
+	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT} {
+		h := newHost(t, map[string]string{"script": stoppable})
+		h.start(runOnce)
+		syscall.Kill(h.number("parent"), s)
+		h.wantStatus(statusLost)
+		wantPassages(t, h.read("stderr"), "does not count as finished")
+	}
+}
+
+// A shutdown signals each process itself, so the script can exit before redlatch handles its own signal.
+func TestOnceAfterASignalToAllProcesses(t *testing.T) {
+	t.Parallel()
+	for range 5 { // redlatch finds the exit and the signal in either order
+		h := newHost(t, map[string]string{"script": stoppable})
+		h.start(runOnce)
+		redlatch, script := h.number("parent"), h.number("pid")
+		syscall.Kill(redlatch, syscall.SIGSTOP)
+		h.await("the stop of redlatch", func() bool {
+			stopped, _ := h.states("job sh script")
+			return stopped > 0
+		})
+		syscall.Kill(script, syscall.SIGTERM)
+		h.await("the end of the script", func() bool { return h.processes()[script] == "" })
+		syscall.Kill(redlatch, syscall.SIGTERM)
+		syscall.Kill(redlatch, syscall.SIGCONT)
+		h.wantStatus(statusLost)
+	}
+}
+
+// The terminal sends Ctrl-C only to the script.
+func TestOnceAfterCtrlC(t *testing.T) {
+	t.Parallel()
+	for caller, prefix := range map[string]string{"a script": "trap : INT; ", "a prompt": "set -m; "} {
+		t.Run(caller, func(t *testing.T) {
+			h := newHost(t, map[string]string{"script": stoppable})
+			s := h.terminal(prefix + runOnce)
+			s.waitFor("ready")
+			s.typeText(ctrlC)
+			h.wantStatus(statusLost)
+		})
+	}
+}
+
+// The signal arrives while redlatch waits for a background process of the script.
+func TestOnceWithASignalAfterTheSuccess(t *testing.T) {
+	t.Parallel()
+	onShortLock(t, func(seconds int) (bool, string) {
+		h := newHost(t, map[string]string{"script": fmt.Sprintf("(%ssleep %d; kill $PPID; exec sleep 600) &", untilScriptEnds, seconds)})
+		h.start(runOnce)
+		got := h.summary()
+		return h.number("status") == 0 && h.retained(), got
+	})
+}
