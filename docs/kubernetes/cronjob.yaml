@@ -1,7 +1,7 @@
 # This CronJob writes a report once a night, even if it runs in several clusters. Apply this manifest to each cluster,
-# with the same Redis. One cluster runs the script, and the Jobs of the other clusters succeed without running it. If the
-# script fails, redlatch releases the lock, and the Job retries. A crash just after the work can repeat the work, so the
-# script must tolerate a second run.
+# with the same Redis. One cluster runs the script, and the others stand by. If the script fails or its pod is evicted,
+# another pod runs it. A Job succeeds only after the script has succeeded somewhere. A crash just after the work can
+# repeat the work, so the script must tolerate a second run.
 #
 # The image must contain the command redlatch. See "Installation" in docs/command.md.
 apiVersion: batch/v1
@@ -11,11 +11,11 @@ metadata:
 spec:
   schedule: "0 2 * * *"
   timeZone: Etc/UTC # the same in all clusters, and without daylight saving time
-  startingDeadlineSeconds: 3600 # with activeDeadlineSeconds, less than --min-hold: a late Job must still find the lock
+  startingDeadlineSeconds: 3600 # with activeDeadlineSeconds, less than --once: a late Job must still find the lock
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
-      backoffLimit: 3 # retries a failed script, and the exit statuses 69, 75 and 124
+      backoffLimit: 3 # retries a failed script, and the exit statuses 1, 69, 75 and 124
       activeDeadlineSeconds: 36000
       template:
         spec:
@@ -27,11 +27,8 @@ spec:
               command:
                 - redlatch
                 - run
-                - --min-hold=12h # after a success, keep the lock for half the period
-                - --conflict-exit-code=0 # succeed if another cluster runs the script, or has run it
-                # The wait must outlast the lock of an evicted pod, or a retry would succeed without the work. That lock
-                # can last for terminationGracePeriodSeconds plus --expiry. The default expiry is 30 s.
-                - --wait=70s
+                - --once=12h # half the period
+                - --wait=7h # stand by for at most one period, and leave time for --max-hold before activeDeadlineSeconds
                 - --max-hold=2h
                 - nightly-report
                 - --

@@ -114,9 +114,10 @@ func TestProbeFailsWhileTheServerLoads(t *testing.T) {
 
 // The command of the CronJob repeats a failed script, runs a successful one once, and succeeds in the other clusters.
 func TestCronJobManifestRunsOnce(t *testing.T) {
+	const period = 24 * time.Hour
 	cron := manifest[batchv1.CronJob](t, "cronjob.yaml", "CronJob").Spec
 	command := cron.JobTemplate.Spec.Template.Spec.Containers[0].Command
-	duration := func(flag string) (int, time.Duration) {
+	duration := func(flag string) time.Duration {
 		at := slices.IndexFunc(command, func(arg string) bool { return strings.HasPrefix(arg, flag) })
 		if at < 0 {
 			t.Fatalf("got %q, want %s", command, flag)
@@ -125,18 +126,17 @@ func TestCronJobManifestRunsOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return at, d
+		return d
 	}
 	latest := time.Duration(*cron.StartingDeadlineSeconds+*cron.JobTemplate.Spec.ActiveDeadlineSeconds) * time.Second
-	if _, minHold := duration("--min-hold="); minHold <= latest || latest+minHold >= 24*time.Hour {
-		t.Errorf("got --min-hold %v, want it to outlast a pod that starts after %v, and to end before the next night", minHold, latest)
+	if once := duration("--once="); once <= latest || latest+once >= period {
+		t.Errorf("got --once %v, want it to outlast a pod that starts after %v, and to end before the next night", once, latest)
 	}
-	at, wait := duration("--wait=")
 	grace := time.Duration(*cron.JobTemplate.Spec.Template.Spec.TerminationGracePeriodSeconds) * time.Second
-	if wait <= grace+commandExpiry {
-		t.Errorf("got --wait %v, want it to outlast the lock of a pod that is killed after %v", wait, grace)
+	longestRun := duration("--max-hold=") + grace + commandExpiry
+	if wait := duration("--wait="); wait <= longestRun || wait > period {
+		t.Errorf("got --wait %v, want it to outlast a run of %v, and to end within one period", wait, longestRun)
 	}
-	command[at] = "--wait=0.1"
 
 	suite.OnImages(t, suite.OldestAndNewest[:1], func(t *testing.T, g *servers.Group) {
 		dir, err := buildCommand()
