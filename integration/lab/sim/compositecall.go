@@ -153,7 +153,7 @@ func (k *compositeCall) option(made *redlatch.Mutex) {
 	}
 }
 
-// hasOwner reports whether the call uses WithOwner, with which a takeover changes the lock's value.
+// hasOwner reports whether the call uses WithOwner. Half of the takeovers do not.
 func (k *compositeCall) hasOwner() bool { return k.given == "" || k.cycle.part%2 == 0 }
 
 // owner returns a text that identifies the call and one of its locks.

@@ -38,7 +38,10 @@ var compositeMutants = []mutant{
 	},
 	{
 		"only first name renewed", "a call for several names renews only the first name",
-		[]edit{{"all.go", "start(ctx, l, 0)", "start(ctx, l, 0)\n\tif i > 0 {\n\t\tg.locks[i].renewal.Abandon()\n\t}"}}, 500,
+		[]edit{
+			{"all.go", "terms.Grace, 0)", "terms.Grace, 0)\n\tif i > 0 {\n\t\tg.locks[i].renewal.Stall()\n\t}"},
+			{"internal/lock/renewer/renewal.go", "// Caller returns", "func (r *Renewal) Stall() { r.mu.Lock(); r.renewing = true; r.mu.Unlock() }\n\n// Caller returns"},
+		}, 500,
 	},
 	{
 		"work without last name", "the work begins although the last name is taken",
