@@ -104,3 +104,10 @@ func TestNoSecondSendingAfterTheContext(t *testing.T) { checkSeed(t, 37096, "") 
 
 // The new master sets the key of a call with one value, and the old master answers the release.
 func TestOwnKeyBesideAnOldMaster(t *testing.T) { checkSeed(t, 10000000009576, "") }
+
+// The top-up of a retained key counts by the client's clock, whose error keeps growing beyond one expiry.
+func TestSlowClockInALongRetention(t *testing.T) {
+	checkSeed(t, 61422, "")
+	checkSeed(t, 90413, "")
+	checkSeed(t, 97231, "")
+}
