@@ -6,7 +6,7 @@ import "testing"
 func TestClientsHaveSettingsOfPrograms(t *testing.T) {
 	const seeds = 2000
 	clients := make(map[bool]int) // by clientSpec.dropIn
-	for _, after := range []uint64{0, firstCompositeSeed, firstReaderSeed, firstHotSeed} {
+	for _, after := range []uint64{0, firstCompositeSeed, firstReaderSeed, firstHotSeed, firstRenewedSeed, firstOnceSeed} {
 		for seed := after + 1; seed <= after+seeds; seed++ {
 			for i, c := range generate(seed).clients {
 				clients[c.dropIn]++

@@ -46,6 +46,8 @@ type totals struct {
 	fenced, quarantined        int // locks with a fencing token, and requests that the restart guard refused
 	permits, groups, takeOvers int // composite calls that have begun their work
 	readers, readerOverlaps    int // readers that have begun their work, and the pairs that held a lock together
+	renewed                    int // locks of renewed Mutexes
+	jobs, skipped              int // calls of Once that have run the job, and those that have returned without it
 	// These fields count the violations that an injected fault explains: two clients held a lock at the same time, or a
 	// fencing token did not increase.
 	excused, clocksBehind int
@@ -149,6 +151,7 @@ func (c *campaign) add(seed uint64, o outcome) {
 		c.totals.functions += len(w.judge.functions)
 		c.totals.lostLocks += w.judge.lostLocks
 		c.totals.retained += len(w.judge.retained)
+		c.totals.renewed += len(w.judge.renewed)
 		for _, fences := range w.judge.fences {
 			c.totals.fenced += len(fences)
 		}
@@ -172,9 +175,13 @@ func (c *campaign) add(seed uint64, o outcome) {
 	}
 }
 
-// addComposite counts a composite call if it has begun its work.
+// addComposite counts a composite call if it has begun its work, or is a call of Once.
 func (s *totals) addComposite(k *compositeCall) {
 	switch {
+	case k.cycle.method == byOnce && k.locks == nil:
+		s.skipped++
+	case k.cycle.method == byOnce:
+		s.jobs++
 	case k.locks == nil:
 	case k.cycle.plan.reads:
 		s.readers++
@@ -209,6 +216,8 @@ func (s *totals) String() string {
 	row("calls that failed", "%d", s.failed)
 	row("functions run", "%d, %d of which lost the lock", s.functions, s.lostLocks)
 	row("composite calls", "%d with a permit, %d with several names, %d with a given value", s.permits, s.groups, s.takeOvers)
+	row("renewed mutexes", "%d", s.renewed)
+	row("calls of Once", "%d ran the job, %d did not", s.jobs, s.skipped)
 	row("readers", "%d; %d pairs held a lock together", s.readers, s.readerOverlaps)
 	row("bookings", "%d; %d grants arrived, %d accepted, in %d of %d scenarios with one node",
 		s.bookings.requests, s.bookings.arrived, s.bookings.accepted, s.withGrants, s.oneNode)

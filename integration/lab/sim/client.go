@@ -288,6 +288,10 @@ func (c *client) runCycle(m *mutex, cy *cycle) {
 	if !ok {
 		return
 	}
+	if c.spec.renews {
+		cancel() // the context limits only the wait
+		c.workRenewed(m, cy)
+	}
 	for i := range cy.actions {
 		a := &cy.actions[i]
 		time.Sleep(a.after)

@@ -87,6 +87,8 @@ func (k *compositeCall) call(ctx context.Context) error {
 	var held *redlatch.Held
 	var err error
 	switch all := cy.plan.names != nil; {
+	case cy.method == byOnce:
+		return k.once(ctx)
 	case cy.method == byDo && all:
 		return locker.DoAll(ctx, k.names(), k.work, k.option)
 	case cy.method == byDo:
@@ -270,12 +272,14 @@ func (w *world) leaveValue(value string) {
 }
 
 // takeValue waits for a while until a call has left a value, and returns that value or "". Each value is returned only
-// once. The caller must not hold mu.
+// once, unless the scenario delivers it twice. The caller must not hold mu.
 func (w *world) takeValue(key uint64) (value string) {
 	for try := uint64(0); try < 8 && value == ""; try++ {
 		time.Sleep(time.Duration(min(try, 1))*w.s.unit/4 + jitter(key+try))
 		w.mu.Lock()
-		value, w.leftValue = w.leftValue, ""
+		if value = w.leftValue; !w.s.deliversTwice {
+			w.leftValue = ""
+		}
 		w.mu.Unlock()
 	}
 	return value

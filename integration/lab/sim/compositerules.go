@@ -12,6 +12,8 @@ import (
 // rule returns the rule that the call breaks if it works without holding its locks alone.
 func (k *compositeCall) rule() string {
 	switch p := &k.cycle.plan; {
+	case k.cycle.method == byOnce:
+		return ruleExclusion
 	case p.reads:
 		return ruleReaders
 	case p.permits > 0:
@@ -32,6 +34,8 @@ func (j *judge) compositeLockAcquired(k *compositeCall, m *mutex, permit int, fe
 	k.locks, j.compositeValues[l.value] = append(k.locks, l), k
 	if k.given == "" {
 		j.lockAcquired(m, l.value, k.began)
+	} else {
+		j.checkOneTaker(k)
 	}
 	if (fence != 0) != k.client.spec.fenced || fence != m.Fence() {
 		j.report(ruleFence, "%v acquired %s with an unexpected fencing token: %d", k, l.value, fence)
@@ -82,6 +86,8 @@ func (j *judge) compositeReturned(k *compositeCall, err error) {
 	j.compositeCalls = append(j.compositeCalls, k)
 	worked, lost, waited := k.began != never, errors.Is(err, redlatch.ErrLost), min(k.began, k.returned)
 	switch {
+	case k.cycle.method == byOnce && !c.killed:
+		j.onceReturned(k, err)
 	case c.killed, c.closedAt[k.state.epoch] != never:
 		return
 	case !worked && !lost && !notAcquired(err):

@@ -26,12 +26,15 @@ type judge struct {
 
 	functions   []*function
 	retained    []history.Hold         // the periods in which WithMinHold must keep a lock locked
+	renewed     []history.Hold         // the periods in which renewed Mutexes were valid
 	fences      [numLocks][]fencedLock // in the order in which they were granted
 	clockTokens [numLocks][]clockToken
 
 	compositeCalls  []*compositeCall          // the calls that have returned
 	compositeValues map[string]*compositeCall // the latest call that has generated a value or taken it over
 	readers         map[string]*compositeCall // by the owner in their values
+	takers          map[string]*compositeCall // the latest call that has begun its work, by the value that it was given
+	successes       []success                 // of the job of Once
 
 	acquisitions map[string]*acquisition // by value
 
@@ -126,6 +129,7 @@ func newJudge(w *world) *judge {
 	return &judge{
 		world: w, tries: make(map[string]*try), killedAt: make(map[string]time.Duration),
 		compositeValues: make(map[string]*compositeCall), readers: make(map[string]*compositeCall),
+		takers:       make(map[string]*compositeCall),
 		acquisitions: make(map[string]*acquisition),
 		detached:     make(map[string]bool),
 		holders:      make(map[holder]*holderRecord),
@@ -415,7 +419,7 @@ func (j *judge) checkCalls() {
 	w := j.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	holds := history.Holds(j.calls)
+	holds := slices.Concat(history.Holds(j.calls), j.renewed)
 	for i := range holds {
 		if at, killed := j.killedAt[holds[i].Client]; killed {
 			holds[i].To = max(holds[i].From, min(holds[i].To, at))
@@ -424,6 +428,7 @@ func (j *judge) checkCalls() {
 	holds = slices.Concat(holds, j.retained, j.compositeHolds())
 	j.checkExclusion(holds)
 	j.checkCancelledBeforeNextHolder(holds)
+	j.checkStandbys()
 	j.checkFences()
 	for _, r := range j.retentions {
 		j.checkRetainedToppedUp(r)

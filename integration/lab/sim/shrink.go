@@ -192,7 +192,7 @@ func (s *scenario) describe(out io.Writer) {
 			{c.shared, "goroutines share a Mutex"}, {c.shuffle, "shuffled nodes"},
 			{c.withoutQueues, "without wait queues"}, {c.noWait, "WithNoWait"},
 			{c.unguarded, "WithRestartGuard(0)"}, {c.guard > 0, "restart guard"},
-			{c.dropIn, "the drop-in"}, {c.oneValue, "the drop-in's WithGenValueFunc"}} {
+			{c.renews, "without WithExpiry"}, {c.dropIn, "the drop-in"}, {c.oneValue, "the drop-in's WithGenValueFunc"}} {
 			if option.enabled {
 				fmt.Fprint(out, ", ", option.name)
 			}

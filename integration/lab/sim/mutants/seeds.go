@@ -3,7 +3,7 @@ package main
 import "fmt"
 
 // seeds tells how many seeds of each kind the simulator plays.
-type seeds struct{ ordinary, composite, readers, hot int }
+type seeds struct{ ordinary, composite, readers, hot, renewed, once int }
 
 // seeds returns the seeds within which the simulator must find m.
 func (m *mutant) seeds() seeds {
@@ -14,6 +14,10 @@ func (m *mutant) seeds() seeds {
 		return seeds{readers: m.limit}
 	case m.needsHotLock():
 		return seeds{hot: m.limit}
+	case m.needsRenewedMutexes():
+		return seeds{renewed: m.limit}
+	case m.needsOnce():
+		return seeds{once: m.limit}
 	}
 	return seeds{ordinary: m.limit}
 }
@@ -27,11 +31,13 @@ func seedsOf(mutants []mutant) seeds {
 		all.composite = max(all.composite, s.composite)
 		all.readers = max(all.readers, s.readers)
 		all.hot = max(all.hot, s.hot)
+		all.renewed = max(all.renewed, s.renewed)
+		all.once = max(all.once, s.once)
 	}
 	return all
 }
 
-func (s seeds) total() int { return s.ordinary + s.composite + s.readers + s.hot }
+func (s seeds) total() int { return s.ordinary + s.composite + s.readers + s.hot + s.renewed + s.once }
 
 // flags returns the simulator's flags for s.
 func (s seeds) flags() []string {
@@ -40,5 +46,7 @@ func (s seeds) flags() []string {
 		fmt.Sprint("-sim.composite=", s.composite),
 		fmt.Sprint("-sim.readers=", s.readers),
 		fmt.Sprint("-sim.hot=", s.hot),
+		fmt.Sprint("-sim.renewed=", s.renewed),
+		fmt.Sprint("-sim.once=", s.once),
 	}
 }

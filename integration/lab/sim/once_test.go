@@ -1,0 +1,17 @@
+package sim
+
+import "testing"
+
+// Even a few seeds give the rules of Once and of renewed mutexes something to judge.
+func TestJobsRunAndMutexesAreRenewed(t *testing.T) {
+	var c campaign
+	for seed := uint64(1); seed <= 20; seed++ {
+		c.add(seed, play(t, generate(firstOnceSeed+seed), nil))
+		c.add(seed, play(t, generate(firstRenewedSeed+seed), nil))
+	}
+	if s := c.totals; s.jobs == 0 || s.skipped == 0 || s.renewed == 0 {
+		t.Errorf("got %d jobs, %d calls without a job, and %d renewed mutexes; want some of each", s.jobs, s.skipped, s.renewed)
+	}
+}
+
+func TestOnceSeedsReplay(t *testing.T) { checkReplays(t, firstOnceSeed, 20, 3) }
