@@ -12,6 +12,7 @@ import (
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/internal/survey"
+	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -97,25 +98,42 @@ type sighting struct {
 // read returns the keys that have made a try fail with f. A node that refuses all locks, as in the pause after a restart, tells
 // nothing about its key. So read asks for that key, or it might expire unseen.
 func (s *standby) read(ctx context.Context, f *lease.Failure) (found sighting) {
-	m := s.mutex
 	found.owners = make(map[string]quorum.Set)
+	var refusing quorum.Set
 	for _, r := range f.Nodes {
-		value := r.Owner
 		if r.Err != dropin.ErrOther {
 			found.failed = found.failed.With(r.Node)
 		}
 		if request.Refused(r.Err) {
-			entry, _ := m.reader().Read(ctx, m.locker.nodes.All[r.Node], m.engine.Key) // the next poll tries again
-			value = entry.Value
-		}
-		if owner.IsRetained(value) {
-			found.retained = found.retained.With(r.Node)
-		}
-		if value != "" {
-			found.owners[value] = found.owners[value].With(r.Node)
+			refusing = refusing.With(r.Node)
+		} else {
+			found.add(r.Node, r.Owner)
 		}
 	}
+	if refusing == 0 {
+		return found
+	}
+
+	m, reader := s.mutex, s.mutex.reader()
+	ctx, cancel := context.WithTimeout(ctx, reader.Limits.QuorumTimeout) // a pool may ignore its timeouts
+	defer cancel()
+	read := func(ctx context.Context, i int) (pool.Entry, error) {
+		return reader.Read(ctx, m.locker.nodes.All[i], m.engine.Key)
+	}
+	for i, reply := range survey.Each(ctx, refusing, m.locker.background.Go, read) {
+		found.add(i, reply.Value.Value) // after an error, the next poll tries again
+	}
 	return found
+}
+
+// add records the value of a node's key, which is empty if there is none.
+func (found *sighting) add(node int, value string) {
+	if owner.IsRetained(value) {
+		found.retained = found.retained.With(node)
+	}
+	if value != "" {
+		found.owners[value] = found.owners[value].With(node)
+	}
 }
 
 // showSuccess reports whether the job has finished. A retained key beside a working quorum without one can be the rest of a
