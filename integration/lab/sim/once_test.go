@@ -15,3 +15,15 @@ func TestJobsRunAndMutexesAreRenewed(t *testing.T) {
 }
 
 func TestOnceSeedsReplay(t *testing.T) { checkReplays(t, firstOnceSeed, 20, 3) }
+
+// A standby must not wait for ever for a read that a driver without timeouts has lost.
+func TestLostReadOfAStandby(t *testing.T) {
+	checkSeed(t, firstOnceSeed+2581, "")
+	checkSeed(t, firstOnceSeed+3178, "")
+}
+
+// The frequent renewals of a job must not pile up before the release on a slow node.
+func TestRenewalsDoNotDelayTheRelease(t *testing.T) {
+	checkSeed(t, firstOnceSeed+777, "")
+	checkSeed(t, firstOnceSeed+4916, "")
+}
