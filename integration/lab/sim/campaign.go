@@ -67,8 +67,7 @@ func (c *campaign) run(t *testing.T) {
 	// Collect garbage less often. Each collection frees little, because a scenario needs most of its memory until it
 	// ends.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
-	// The cleanup of a Held keeps its world alive for one more collection. Without a limit, each collection would
-	// therefore allow a larger heap than the previous one.
+	// With that setting, the heap can grow to five times the size of the running scenarios.
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(512 << 20))
 	start := time.Now()
 	c.running = make([]running, runtime.GOMAXPROCS(0))
