@@ -2,8 +2,11 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/job"
 )
 
 // runOnce runs the file script.
@@ -69,10 +72,24 @@ func TestOnceAfterCtrlC(t *testing.T) {
 			h := newHost(t, map[string]string{"script": stoppable})
 			s := h.terminal(prefix + runOnce)
 			s.waitFor("ready")
+			h.awaitWitnessIn(h.number("pid"))
 			s.typeText(ctrlC)
 			h.wantStatus(statusLost)
 		})
 	}
+}
+
+// awaitWitnessIn waits until the witness has entered a process group, which it does just after the command's start.
+func (h *host) awaitWitnessIn(group int) {
+	h.Helper()
+	h.await("the witness", func() bool {
+		for pid, line := range h.processes() {
+			if id, _ := syscall.Getpgid(pid); id == group && strings.HasPrefix(line, job.WitnessName) {
+				return true
+			}
+		}
+		return false
+	})
 }
 
 // The signal arrives while redlatch waits for a background process of the script.
