@@ -25,6 +25,9 @@ const (
 	// The pause between two polls is also at most 1/pauseShare of the time so far, so that the standbys of a short job return soon.
 	pauseShare = 4
 	minPause   = 50 * time.Millisecond
+
+	// A value that stays for longer than this counts as a holder, even if the nodes that answer in time disagree.
+	longestSplitVote = time.Second
 )
 
 // A standby is a call of Once that waits until the job has finished elsewhere, or until it must run the job itself. It polls,
@@ -33,14 +36,14 @@ type standby struct {
 	mutex  *Mutex
 	called time.Time
 
-	holder    string // the result of sighting.holder for the latest poll
-	sawHolder bool   // two polls in a row have found the same holder
-	err       error  // why the latest poll has not acquired the lock; nil before the first one
+	firstSeen map[string]time.Duration // when each value was first found, counted from the call
+	sawHolder bool                     // two polls have found the same holder
+	err       error                    // why the latest poll has not acquired the lock; nil before the first one
 }
 
 // standBy implements [Mutex.enter] for Once. It returns dropin.ErrDone if the job has succeeded elsewhere.
 func (m *Mutex) standBy(work context.Context, call *scope.CallContext) (*lockContext, error) {
-	s := &standby{mutex: m, called: m.terms.Machine.Now()}
+	s := &standby{mutex: m, called: m.terms.Machine.Now(), firstSeen: make(map[string]time.Duration)}
 	if err := m.checkOnce(call); err != nil {
 		return nil, m.reportFailure(call, s.called, false, err)
 	}
@@ -81,7 +84,7 @@ func (s *standby) acquire(ctx context.Context) (*acquisition, error) {
 			m.notify(ctx, Event{Kind: Skipped, Took: s.elapsed()})
 			return nil, dropin.ErrDone
 		}
-		s.recordHolder(keys.holder(m.locker.nodes.Rule))
+		s.recordHolder(keys)
 		if errors.Is(err, ErrConfig) || !s.pause(ctx) {
 			return nil, m.reportAcquire(ctx, s.called, nil, false, s.failure())
 		}
@@ -142,23 +145,23 @@ func (found sighting) showSuccess(rule quorum.Rule) bool {
 	return found.retained != 0 && survey.Blocks(rule, found.retained|found.failed)
 }
 
-// holder returns the value of the client that seems to hold the lock, or "". Different values without a quorum are those of a
-// split vote, which can last for several polls beside a slow node.
-func (found sighting) holder(rule quorum.Rule) string {
+// recordHolder updates s.firstSeen and s.sawHolder after a poll. Different values without a quorum can be those of a split vote,
+// which lasts for several polls beside a slow node. So such a value must outlast that vote.
+func (s *standby) recordHolder(found sighting) {
+	if s.sawHolder {
+		return
+	}
+	now := s.elapsed()
 	for value, nodes := range found.owners {
-		if len(found.owners) == 1 || rule.Judge(quorum.Votes{Yes: nodes}) == quorum.Won {
-			return value
+		first, seen := s.firstSeen[value]
+		won := s.mutex.locker.nodes.Rule.Judge(quorum.Votes{Yes: nodes}) == quorum.Won
+		switch {
+		case !seen:
+			s.firstSeen[value] = now
+		case won, len(found.owners) == 1, now-first > longestSplitVote:
+			s.sawHolder = true
 		}
 	}
-	return ""
-}
-
-// recordHolder updates s.holder and s.sawHolder after a poll.
-func (s *standby) recordHolder(value string) {
-	if value != "" && value == s.holder {
-		s.sawHolder = true
-	}
-	s.holder = value
 }
 
 // pause waits until the next poll is due. It returns false if the call must end instead.

@@ -191,6 +191,25 @@ func TestStrayKeyHidesNoHolder(t *testing.T) {
 	})
 }
 
+// The standby cannot reach the holder's second key, so the nodes never show it a winner.
+func TestLastingSplitHidesNoHolder(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		w.Take(2)
+		k := newTick(w)
+		k.first = func(context.Context, *replica) error {
+			w.Evict(k.All()...)
+			time.Sleep(5 * time.Second)
+			return errJob
+		}
+		k.call()
+		time.Sleep(time.Second)
+		standby := w.NewProcess()
+		standby.Links[1].Refuse(locktest.ErrDown)
+		k.callIn(standby)
+		k.want(2, 1, 1)
+	})
+}
+
 func TestStandbyThatLosesTheLockDuringItsDelayStaysOn(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		k := newTick(w)
