@@ -129,6 +129,9 @@ holder renews its lock every 250 ms, so it has sent SIGTERM by then if it can
 reach the server. A command that needs longer to stop can overlap with the next
 one.
 
+A server that is nearly full grants no lock if its maxmemory-policy would evict
+locks first.
+
 --restart-guard 0 turns all of that off.
 
 The default does not cover a run that begins after a failover, a lock that
