@@ -1,5 +1,5 @@
 module github.com/redlatch/redlatch
 
-go 1.25.0
+go 1.27.0
 
 require github.com/gomodule/redigo v1.9.3

@@ -6,7 +6,7 @@
 # To copy redlatch into another image, add this line to the Dockerfile of that image:
 #
 #     COPY --from=redlatch /redlatch /usr/local/bin/
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o /redlatch ./cmd/redlatch

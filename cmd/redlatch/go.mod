@@ -1,17 +1,17 @@
 module github.com/redlatch/redlatch/cmd/redlatch
 
-go 1.25.0
+go 1.27.0
 
 require (
-	github.com/alicebob/miniredis/v2 v2.40.0
-	github.com/creack/pty v1.1.24
-	github.com/redis/go-redis/v9 v9.22.0
+	github.com/alicebob/miniredis/v2 v2.41.0
+	github.com/creack/pty v1.1.25
+	github.com/redis/go-redis/v9 v9.24.1
 	github.com/redlatch/redlatch v0.0.0-20270105174030-b33879caf3c2
 	github.com/redlatch/redlatch/pool/goredis v0.0.0-20270105174030-b33879caf3c2
 	github.com/spf13/cobra v1.10.2
-	github.com/spf13/pflag v1.0.9
-	golang.org/x/sys v0.38.0
-	golang.org/x/term v0.37.0
+	github.com/spf13/pflag v1.1.0
+	golang.org/x/sys v0.51.0
+	golang.org/x/term v0.49.0
 )
 
 require (
@@ -19,7 +19,7 @@ require (
 	github.com/cpuguy83/go-md2man/v2 v2.0.6 // indirect
 	github.com/inconshreveable/mousetrap v1.1.0 // indirect
 	github.com/russross/blackfriday/v2 v2.1.0 // indirect
-	github.com/yuin/gopher-lua v1.1.1 // indirect
-	go.uber.org/atomic v1.11.0 // indirect
-	go.yaml.in/yaml/v3 v3.0.4 // indirect
+	github.com/yuin/gopher-lua v1.1.2 // indirect
+	go.uber.org/atomic v1.12.0 // indirect
+	go.yaml.in/yaml/v3 v3.0.5 // indirect
 )

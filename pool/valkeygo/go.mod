@@ -1,6 +1,6 @@
 module github.com/redlatch/redlatch/pool/valkeygo
 
-go 1.25.0
+go 1.27.0
 
 require (
 	github.com/redlatch/redlatch v0.0.0-20270105174030-b33879caf3c2

@@ -334,7 +334,7 @@ func (w *world) stop() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.done = true
-	w.timer.Reset(1) // with a duration of 0, virtual time would stand still in Go 1.25
+	w.timer.Reset(0)
 }
 
 // processEvents handles the events of the world when they are due, until the scenario has ended.

@@ -1,6 +1,6 @@
 module github.com/redlatch/redlatch/redsync/redis/rueidis
 
-go 1.25.0
+go 1.27.0
 
 require (
 	github.com/redis/rueidis v1.0.72

@@ -1,6 +1,6 @@
 module github.com/redlatch/redlatch/redsync/redis/goredis/v8
 
-go 1.25.0
+go 1.27.0
 
 require (
 	github.com/go-redis/redis/v8 v8.11.5

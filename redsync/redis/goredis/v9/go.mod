@@ -1,6 +1,6 @@
 module github.com/redlatch/redlatch/redsync/redis/goredis/v9
 
-go 1.25.0
+go 1.27.0
 
 require (
 	github.com/redis/go-redis/v9 v9.0.2
