@@ -106,6 +106,7 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	if request.last != nil && request.last.byReplica {
 		w.judge.checkReplicaAnswer(l, req, a, err)
 	}
+	l.recordVote(req, round, a)
 	l.recordSighting(request, a, issued, now)
 	w.judge.requestDone(l, req, round, asked, now, a, err)
 	if w.log != nil {

@@ -21,6 +21,13 @@ type repetition struct {
 	number          int
 	start           time.Duration
 	asked, released quorum.Set // the nodes that have received its acquire, and those that have then received a release
+	granted, taken  quorum.Set // the nodes that have answered it with yes, and those that had another client's key
+}
+
+// asksAgain reports whether a further acquire on the node belongs to r. A round with a split vote keeps its keys, and repeats
+// its acquire where another client had the key. A new round would first release those keys.
+func (r *repetition) asksAgain(node int) bool {
+	return r.taken.Has(node) && r.granted != 0 && r.released == 0
 }
 
 // roundOf returns the identifier (round.key) of the round that req belongs to. The caller must not hold the world's mu.
@@ -53,11 +60,27 @@ func (l *link) roundOf(req pool.Request) time.Duration {
 		c.repetitions[of] = r
 	case !c.mayHavePaused():
 	case !r.asked.Has(l.node) && r.released == 0: // a round can ask a silent node later than the others
+	case r.asksAgain(l.node):
 	case r.released.Has(l.node), now > r.start && now > l.lastEnded && req.FirstSent.IsZero(): // a lane sends when a request ends
 		*r = repetition{number: r.number + 1, start: now}
 	}
 	r.asked = r.asked.With(l.node)
 	return key + time.Duration(r.number)
+}
+
+// recordVote records the answer to a request of the given round. The caller holds the world's mu.
+func (l *link) recordVote(req pool.Request, round time.Duration, a pool.Answer) {
+	mark := l.client.roundOf(req)
+	r := l.client.repetitions[markedRound{req.Value, mark}]
+	if req.Op != pool.Acquire || r == nil || round != mark+time.Duration(r.number) {
+		return
+	}
+	switch a.State {
+	case pool.Yes:
+		r.granted = r.granted.With(l.node)
+	case pool.Other:
+		r.taken = r.taken.With(l.node)
+	}
 }
 
 // mayHavePaused reports whether any node may have paused a call of the client so far.

@@ -111,3 +111,6 @@ func TestSlowClockInALongRetention(t *testing.T) {
 	checkSeed(t, 90413, "")
 	checkSeed(t, 97231, "")
 }
+
+// A try that repeats its acquire during a split vote stays in its round, so the earlier votes still count.
+func TestRepeatedAcquireKeepsItsRound(t *testing.T) { checkSeed(t, 5004, "") }
