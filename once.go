@@ -28,7 +28,7 @@ var errUnfinished = errors.New("the job has returned after its context had ended
 // A tick is skipped if it comes while the job of the previous tick still runs, or while its lock is retained.
 //
 // The job runs at least once, and runs do not overlap, under the conditions of Do. A finished job runs again if the servers
-// lose the retained key, or if a standby misses it because it is frozen or cut off.
+// do not receive or keep the retained key, or if a standby misses it because it is frozen or cut off.
 //
 // A standby polls about every 2 s. If it takes over from another replica, it holds the lock for one expiry before the job
 // begins, because that replica may still be working. On a server that has just started, Once begins like [Locker.Lead].

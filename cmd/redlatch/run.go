@@ -57,7 +57,7 @@ func newRun() *cobra.Command {
 	flags.VarP(&f.wait, "wait", "w", "wait for a holder for at most this many `seconds` (default: no limit)")
 	flags.VarP(&integer{&f.conflict, 0, 255}, "conflict-exit-code", "E", "the exit `status` if another client holds the lock")
 	flags.StringVarP(&f.shell, "command", "c", "", "run this `text` with sh -c")
-	flags.Var(&f.once, "once", "stand by until one host has succeeded; then skip for this many `seconds`")
+	flags.Var(&f.once, "once", "stand by until one host has succeeded; skip for `seconds` from its start")
 	flags.BoolVarP(&f.shared, "shared", "s", false, "run as a reader, beside other readers")
 	flags.Var(&integer{&f.permits, 1, pool.MaxPermits}, "permits", "let this `number` of commands run at the same time, up to 1024")
 	flags.Var(&f.grace, "grace", "wait this many `seconds` between SIGTERM and SIGKILL, and for processes that outlive the command")

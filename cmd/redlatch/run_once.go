@@ -16,8 +16,8 @@ After a success, the servers retain the lock until the time of --once has passed
 since that run began. They also retain it for 10 seconds after the command, or
 for the time of --once if that is shorter. Meanwhile, other runs exit with 0.
 Half the period of the job is a good value. The job runs at least once: it runs
-again if its host dies just after the work, if the servers lose the retained
-lock, or if a standby is frozen or cut off for that time.
+again if its host dies or is cut off just after the work, if the servers lose
+the retained lock, or if a standby is frozen or cut off for that time.
 
 A standby asks the servers about every 2 seconds, even through an outage, until
 -w ends. The status is then 1, or 69 in an outage. Pass one period to -w, or the
@@ -28,8 +28,9 @@ working. Without a terminal or -v, redlatch prints nothing about either.
 A command that exits with 0 after INT, TERM, HUP or QUIT has not finished, so
 the status is 75, and a standby takes over. That includes Ctrl-C, and a signal
 that reaches redlatch up to 0.1 seconds after the exit, since a shutdown signals
-all processes together. Redlatch cannot see a signal that kill(1) sends only to
-the command.
+all processes together. It also includes a signal while redlatch waits for the
+command's background processes. Redlatch cannot see a signal that kill(1) sends
+only to the command.
 
 To let a job finish through a shutdown, keep the signal from redlatch. In
 Kubernetes, use a preStop hook that sleeps for as long as the job can take, and

@@ -92,13 +92,10 @@ func (h *host) awaitWitnessIn(group int) {
 	})
 }
 
-// The signal arrives while redlatch waits for a background process of the script.
+// The signal ends a background process of the script, which might have been writing the script's output.
 func TestOnceWithASignalAfterTheSuccess(t *testing.T) {
 	t.Parallel()
-	onShortLock(t, func(seconds int) (bool, string) {
-		h := newHost(t, map[string]string{"script": fmt.Sprintf("(%ssleep %d; kill $PPID; exec sleep 600) &", untilScriptEnds, seconds)})
-		h.start(runOnce)
-		got := h.summary()
-		return h.number("status") == 0 && h.retained(), got
-	})
+	h := newHost(t, map[string]string{"script": "(" + untilScriptEnds + "sleep 1; kill $PPID; exec sleep 600) &"})
+	h.start(runOnce)
+	h.wantStatus(statusLost)
 }

@@ -70,7 +70,7 @@ var (
 	// ErrNotStarted means that the delay before the command was cut short, usually because the lock was lost.
 	ErrNotStarted = errors.New("the command was not started")
 	// ErrStopped means that the command of Config.Once has exited with 0 after a signal, as many do when they stop early.
-	ErrStopped = errors.New("the command has exited with 0 after a signal, so the job does not count as finished")
+	ErrStopped = errors.New("the command has exited with 0, but the job has received a signal, so it does not count as finished")
 )
 
 // Run waits for the lock, and runs the command with the standard input and output of this process. It releases the lock

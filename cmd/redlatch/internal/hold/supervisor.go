@@ -51,7 +51,7 @@ func (s *supervisor) supervise() {
 func (s *supervisor) await() []event {
 	select {
 	case received := <-s.signals:
-		if s.state == running || s.state == settling {
+		if s.state == running || s.state == settling || s.state == lingering {
 			s.stopped = true
 		}
 		if received == syscall.SIGTERM {
