@@ -38,11 +38,7 @@ func (e *EvictionError) reason() string {
 
 // EvictionOf returns the EvictionError that err is or wraps, or nil.
 func EvictionOf(err error) *EvictionError {
-	if err == nil {
-		return nil // avoids allocating the variable below
-	}
-	var e *EvictionError
-	errors.As(err, &e)
+	e, _ := errors.AsType[*EvictionError](err)
 	return e
 }
 

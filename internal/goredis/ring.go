@@ -37,8 +37,8 @@ func (c *commander) atHome(send sendFunc) sendFunc {
 
 // lacksScript reports whether err is the error reply NOSCRIPT.
 func lacksScript(err error) bool {
-	var refusal *pool.ServerError
-	return errors.As(err, &refusal) && strings.HasPrefix(refusal.Message, "NOSCRIPT")
+	refusal, ok := errors.AsType[*pool.ServerError](err)
+	return ok && strings.HasPrefix(refusal.Message, "NOSCRIPT")
 }
 
 // echo runs [driver.EchoScript] with the context of call.
