@@ -7,6 +7,8 @@ import (
 	"net"
 	"strings"
 	"sync"
+
+	"github.com/moby/moby/client"
 )
 
 // Spare starts n servers that are not part of the group, and removes them when the test ends. Use them in tests that
@@ -138,11 +140,15 @@ func (s *Server) startSentinel(master *Server) (addr string, err error) {
 
 // ContainerIP returns the IP address at which other containers can connect to the server.
 func (s *Server) ContainerIP() (string, error) {
-	container, err := s.engine.docker.Client.InspectContainer(s.id())
+	result, err := s.engine.docker.ContainerInspect(context.Background(), s.id(), client.ContainerInspectOptions{})
 	if err != nil {
-		return "", err
+		return "", advise(err)
 	}
-	return container.NetworkSettings.Networks[network].IPAddress, nil
+	endpoint := result.Container.NetworkSettings.Networks[bridge]
+	if endpoint == nil || !endpoint.IPAddress.IsValid() { // the server is disconnected, killed or on the host network
+		return "", nil
+	}
+	return endpoint.IPAddress.String(), nil
 }
 
 // PeerAddr returns the address at which other servers and containers can connect to the server. A test that
