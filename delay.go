@@ -33,7 +33,7 @@ func WithStartDelay(d time.Duration) Option { return func(m *Mutex) { m.terms.St
 
 var (
 	errDelayOnMutex = badConfig("WithStartDelay does not work with a Mutex: use Do, Lead or Hold, or pass WithStartDelay(0)")
-	errNotStarted   = errors.New("the work has not begun, because its delay had not passed")
+	errNotStarted   = errors.New("the start delay had not passed, so the work has not begun")
 )
 
 // checkStartDelay returns an error if the start delay cannot keep its promise.
