@@ -230,7 +230,7 @@ func TestStallClosesNoConnection(t *testing.T) {
 		locktest.Run(t, 1, func(w *locktest.World) {
 			c := &client{Pool: w.Faulty[0], size: 40, idle: idle}
 			stall(w, 2900*time.Millisecond)
-			w.Must(redlatch.New(c).NewMutex(locktest.Name).TryLock(w.Context()))
+			w.Must(redlatch.New(c).With(locktest.Unrenewed).NewMutex(locktest.Name).TryLock(w.Context()))
 			synctest.Wait()
 			if c.idle < idle || c.idle > idle+4 {
 				w.Errorf("the client has %d connections, want its %d and at most four more", c.idle, idle)

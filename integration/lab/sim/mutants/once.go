@@ -48,7 +48,7 @@ var onceMutants = []mutant{
 	},
 	{
 		"no takeover delay", "a standby begins at once if the key of the holder vanishes",
-		[]edit{{"standby.go", "if s.sawHolder {", "if false {"}}, 300,
+		[]edit{{"standby.go", "if s.sawHolder {\n\t\treturn delay", "if false {\n\t\treturn delay"}}, 300,
 	},
 	{
 		"takeover keeps the value", "each receiver of a detached value can take the lock over",
