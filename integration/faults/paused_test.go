@@ -93,7 +93,7 @@ func TestLockCancelledWithMinorityPaused(t *testing.T) {
 	suite.OnNodes(t, suite.UnlessShort(suite.ThreeAndFive, 3), func(t *testing.T, nodes []*servers.Server) {
 		few := len(nodes) / 2
 		free, taken, hung := nodes[:few], nodes[few], nodes[few+1:]
-		admin.Do(t, taken, "SET", "lock", "another's")
+		admin.Do(t, taken, "SET", "lock", "another's", "EX", 3600)
 		admin.All(t, hung, admin.Paused.Begin)
 
 		ctx, cancel := context.WithCancel(context.Background())
@@ -115,7 +115,7 @@ func TestLockCancelledWithMinorityPaused(t *testing.T) {
 func TestLockRefusedWithMinorityPaused(t *testing.T) {
 	suite.OnNodes(t, []int{5}, func(t *testing.T, nodes []*servers.Server) {
 		free, taken, hung := nodes[:1], nodes[1:4], nodes[4:]
-		admin.All(t, taken, admin.Command("SET", "lock", "another's"))
+		admin.All(t, taken, admin.Command("SET", "lock", "another's", "EX", 3600))
 		admin.All(t, hung, admin.Paused.Begin)
 		expect.Taken(t, "TryLock", app.Locker(t, nodes).NewMutex("lock", app.LongTimeout).TryLock(suite.Context(t)), len(nodes))
 		expect.NothingLeft(t, free)

@@ -87,7 +87,7 @@ func TestLockWithReplyLostAndThenUnreachable(t *testing.T) {
 
 		// Another client has the lock on the other nodes, so TryLock fails regardless of the number of nodes.
 		for _, s := range nodes[1:] {
-			admin.Do(t, s, "SET", "lock", "another's")
+			admin.Do(t, s, "SET", "lock", "another's", "EX", 3600)
 		}
 		link.lose(t)
 		link.unreachable.Store(true)

@@ -45,7 +45,7 @@ func TestUnlockWithCancelledContext(t *testing.T) {
 func TestLockCancelledWhileWaiting(t *testing.T) {
 	suite.OnNodes(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		holder := owner.NewSource("another").Next() // beside other values, the drop-in would not join the queue
-		admin.All(t, nodes, admin.Command("SET", "lock", holder))
+		admin.All(t, nodes, admin.Command("SET", "lock", holder, "EX", 3600))
 		for _, options := range [][]redlatch.Option{
 			nil, // ctx ends between two attempts
 			{locktest.WithTries(math.MaxInt), locktest.WithRetryDelay(0)}, // ctx ends during an attempt

@@ -36,7 +36,7 @@ func TestLateRequestLeavesNoEntryInTheQueue(t *testing.T) {
 				app.Lock(t, holder)
 				l := app.ClosingLocker(t, redlatch.New(link)).With(app.MediumTimeout)
 				// A client that knows that the server has wait queues keeps its value after an unanswered request.
-				admin.Do(t, nodes[0], "SET", "other", "another's")
+				admin.Do(t, nodes[0], "SET", "other", "another's", "EX", 3600)
 				expect.Taken(t, "Lock", l.NewMutex("other", redlatch.WithMaxWait(100*time.Millisecond)).Lock(suite.Context(t)), 1)
 				admin.Do(t, nodes[0], "DEL", "other")
 				waiter := l.NewMutex("lock")

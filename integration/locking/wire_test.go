@@ -189,7 +189,7 @@ func TestScriptsUnknownToTheServer(t *testing.T) {
 		admin.Do(t, s, "SCRIPT", "FLUSH")
 		app.Unlock(t, m)
 		admin.Do(t, s, "SCRIPT", "FLUSH")
-		admin.Do(t, s, "SET", "lock", "another's")
+		admin.Do(t, s, "SET", "lock", "another's", "EX", 3600)
 		expect.Taken(t, "Lock", l.NewMutex("lock", app.LongTimeout, redlatch.WithMaxWait(100*time.Millisecond)).Lock(t.Context()), 1)
 	})
 }
