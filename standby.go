@@ -12,7 +12,6 @@ import (
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/internal/survey"
-	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -99,32 +98,33 @@ type sighting struct {
 }
 
 // read returns the keys that have made a try fail with f. A node that refuses all locks, as in the pause after a restart, tells
-// nothing about its key. So read asks for that key, or it might expire unseen.
+// nothing about its key, and a pool of redsync may not name the holder. So read asks for those keys, or they might expire unseen.
 func (s *standby) read(ctx context.Context, f *lease.Failure) (found sighting) {
 	found.owners = make(map[string]quorum.Set)
-	var refusing quorum.Set
+	var unread quorum.Set
 	for _, r := range f.Nodes {
-		if r.Err != dropin.ErrOther {
+		taken := r.Err == dropin.ErrOther
+		if !taken {
 			found.failed = found.failed.With(r.Node)
 		}
-		if request.Refused(r.Err) {
-			refusing = refusing.With(r.Node)
+		if request.Refused(r.Err) || taken && r.Owner == "" {
+			unread = unread.With(r.Node)
 		} else {
 			found.add(r.Node, r.Owner)
 		}
 	}
-	if refusing == 0 {
+	if unread == 0 {
 		return found
 	}
 
 	m, reader := s.mutex, s.mutex.reader()
 	ctx, cancel := context.WithTimeout(ctx, reader.Limits.QuorumTimeout) // a pool may ignore its timeouts
 	defer cancel()
-	read := func(ctx context.Context, i int) (pool.Entry, error) {
-		return reader.Read(ctx, m.locker.nodes.All[i], m.engine.Key)
+	read := func(ctx context.Context, i int) (string, error) {
+		return reader.Holder(ctx, m.locker.nodes.All[i], m.engine.Key)
 	}
-	for i, reply := range survey.Each(ctx, refusing, m.locker.background.Go, read) {
-		found.add(i, reply.Value.Value) // after an error, the next poll tries again
+	for i, reply := range survey.Each(ctx, unread, m.locker.background.Go, read) {
+		found.add(i, reply.Value) // after an error, the next poll tries again
 	}
 	return found
 }

@@ -2,6 +2,7 @@ package survey
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/node"
@@ -29,13 +30,27 @@ func (r Reader) ask(ctx context.Context, n *node.Node, name string) (pool.Answer
 	if !ok {
 		return pool.Answer{}, pool.ErrNoReader
 	}
+	return r.check(ctx, n, reading{p}, name)
+}
+
+// Holder returns the value of a lock's key, or "" if there is none. Unlike Read, it also works with the pools of redsync.
+func (r Reader) Holder(ctx context.Context, n *node.Node, name string) (string, error) {
+	a, err := r.ask(ctx, n, name)
+	if errors.Is(err, pool.ErrNoReader) {
+		a, err = r.check(ctx, n, n.Pool, name)
+	}
+	return a.Owner, err
+}
+
+// check sends a Check to the node through p, with a value that no client has.
+func (r Reader) check(ctx context.Context, n *node.Node, p pool.Pool, name string) (pool.Answer, error) {
 	r.Background.Begin()
 	defer r.Background.End()
 	q := request.Spec{
 		Request: pool.Request{Op: pool.Check, Name: name, Value: "read"},
 		Limits:  r.Limits,
 	}
-	return n.SendVia(context.WithoutCancel(ctx), reading{p}, q, caller{ctx})
+	return n.SendVia(context.WithoutCancel(ctx), p, q, caller{ctx})
 }
 
 // firstPageSteps is the number of requests up to the first page of a scan: a read that finds a working connection, a look at
