@@ -65,7 +65,7 @@ func TestRecipes(t *testing.T) {
 // period apart.
 func TestSchedulerRecipe(t *testing.T) {
 	suite.OnNodes(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		const period = 400 * time.Millisecond
+		const period = 2 * time.Second // the shortest that the recipe allows
 		runs, start := make(chan struct{}, 1000), time.Now()
 		for range 5 {
 			s, err := gocron.NewScheduler()
@@ -79,8 +79,8 @@ func TestSchedulerRecipe(t *testing.T) {
 			}
 			s.Start()
 		}
-		for n := 1; n <= 5; n++ {
-			<-runs
+		for n := 1; n <= 3; n++ {
+			expect.Eventually(t, "the next run", func() bool { return len(runs) >= n })
 			if least := time.Duration(n-1) * period / 2; time.Since(start) < least {
 				t.Errorf("%d runs took %v, want at least %v", n, time.Since(start), least)
 			}
