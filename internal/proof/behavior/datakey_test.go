@@ -188,7 +188,7 @@ func TestShortestWaitIsReported(t *testing.T) {
 			}
 			var got []redlatch.EventKind
 			hook := func(_ context.Context, e redlatch.Event) { got = append(got, e.Kind) }
-			l.NewMutex(cartKey, redlatch.WithHooks(hook)).Lock(t.Context())
+			l.NewMutex(cartKey, locktest.Unrenewed, redlatch.WithHooks(hook)).Lock(t.Context())
 			if want := []redlatch.EventKind{redlatch.Waiting, end}; !slices.Equal(got, want) {
 				t.Errorf("got the events %v, want %v", got, want)
 			}
