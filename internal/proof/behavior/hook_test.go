@@ -476,7 +476,7 @@ func TestLogToDefaultLogger(t *testing.T) {
 	var out bytes.Buffer
 	hook := redlatch.LogTo(nil)
 	slog.SetDefault(logger(&out, slog.LevelDebug))
-	m := redlatch.New(memory.New()).NewMutex("a", redlatch.WithHooks(hook))
+	m := redlatch.New(memory.New()).NewMutex("a", locktest.Unrenewed, redlatch.WithHooks(hook))
 	if err := m.Lock(t.Context()); err != nil {
 		t.Fatal(err)
 	}
