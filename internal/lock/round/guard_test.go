@@ -132,7 +132,7 @@ func TestForgottenVoteIsNotReplaced(t *testing.T) {
 		t.Run(what, func(t *testing.T) {
 			locktest.Run(t, 3, func(w *locktest.World) {
 				delay := len(options) == 0
-				options = append(options, redlatch.WithRestartGuard(locktest.Expiry))
+				options = append(options, locktest.Unrenewed, redlatch.WithRestartGuard(locktest.Expiry))
 				start := time.Now()
 				restarted := start.Add(locktest.Validity - 200*time.Millisecond)
 				first := altered(w, func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
