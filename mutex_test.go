@@ -265,7 +265,7 @@ func TestShufflePoolsKeepsNodeNumbers(t *testing.T) {
 func TestGoroutinesShareAMutex(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		m := newLocker(n).NewMutex(locktest.Name,
-			redlatch.WithExpiry(time.Hour), locktest.WithRetryDelay(10*time.Microsecond))
+			redlatch.WithExpiry(time.Hour), locktest.WithTries(1e6), locktest.WithRetryDelay(10*time.Microsecond))
 		contend(t, func(ctx context.Context, work func()) {
 			if err := m.Lock(ctx); err != nil {
 				t.Error(err)

@@ -60,7 +60,7 @@ func TestTaskWithDelayWhenKeyVanishes(t *testing.T) {
 	inService(t, startDelay, func(s *service) {
 		first := s.addTask(gocron.DurationJob(time.Minute), 100*time.Second)
 		second := s.addTask(gocron.DurationJob(time.Minute), 100*time.Second)
-		s.sleepUntil(121*time.Second - time.Millisecond)
+		s.sleepUntil(121*time.Second - time.Nanosecond) // too late for a poll of the first replica, which stands by
 		s.server.Clear()
 		s.sleepUntil(239 * time.Second)
 		s.wantRuns(run{first, time.Minute, false}, run{second, 121 * time.Second, true})
