@@ -4,8 +4,12 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
+	"net"
+	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -33,6 +37,24 @@ func TestCheckNamesTheCause(t *testing.T) {
 		r := redlatch.New(s).Check(t.Context(), "job")
 		if got := findings(r); len(got) != 1 || !strings.Contains(got[0], want) || !errors.Is(r.Err(), redlatch.ErrConfig) {
 			t.Errorf("got the findings %q and the error %v, want one finding with %q, and ErrConfig", got, r.Err(), want)
+		}
+	}
+}
+
+// A server that requires TLS closes the connection of another client, or ignores that client.
+func TestCheckSuggestsTLS(t *testing.T) {
+	const advice = "if the server requires TLS"
+	reset := &net.OpError{Op: "read", Err: syscall.ECONNRESET}
+	for _, err := range []error{pool.ErrClosed, pool.NotSent(io.EOF), pool.NotSent(reset), pool.NoAnswer(time.Second), os.ErrDeadlineExceeded} {
+		if got := redlatch.New(refusing(err)).Check(t.Context(), "job").String(); !strings.Contains(got, advice) {
+			t.Errorf("%v: got %q, want %q", err, got, advice)
+		}
+	}
+	stalls := goodServer("a")
+	stalls.refuse = refuses(pool.NoAnswer(time.Second), acquires(""))
+	for _, s := range []*server{stalls, refusing(pool.NotSent(syscall.ECONNREFUSED))} {
+		if got := redlatch.New(s).Check(t.Context(), "job").String(); !strings.Contains(got, "does not answer") || strings.Contains(got, advice) {
+			t.Errorf("got %q, want a server that does not answer, and no advice about TLS", got)
 		}
 	}
 }

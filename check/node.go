@@ -6,8 +6,10 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/display"
@@ -55,6 +57,7 @@ func (c *checker) run() {
 	r.RoundTrip = max(time.Since(start), 1)
 	if err != nil && (!request.Refused(err) || errors.Is(err, pool.ErrNotSent) || strings.HasPrefix(err.Error(), "NOAUTH")) {
 		c.fail(err)
+		r.mute = request.Unanswered(err) || wasClosed(err)
 		return
 	}
 	if inspector, ok := c.pool.(pool.Inspector); ok {
@@ -71,6 +74,12 @@ func (c *checker) run() {
 	}
 	r.Protection = c.findProtection()
 	c.tryNotifications()
+}
+
+// wasClosed reports whether the server has closed the connection. If that happens while a client logs in, as redigo does in
+// its dial function, the error does not match pool.ErrClosed.
+func wasClosed(err error) bool {
+	return errors.Is(err, pool.ErrClosed) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 }
 
 // fail records that the node does not answer, or refuses this client.

@@ -1,7 +1,6 @@
 package check
 
 import (
-	"errors"
 	"regexp"
 	"strings"
 
@@ -63,7 +62,7 @@ func (n *NodeReport) remedy() (a advice, permanent bool) {
 		a, permanent = remedy(n.Error)
 		a.err = n.err
 	}
-	if a.text == "" && errors.Is(n.err, pool.ErrClosed) { // only the first request of a check fails a node in this way
+	if a.text == "" && n.mute {
 		a.text = "if the server requires TLS, turn TLS on in the client"
 	}
 	return a, permanent

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gomodule/redigo/redis"
 	"github.com/redis/rueidis"
 	"github.com/valkey-io/valkey-go"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/redigo"
 	rueidispool "github.com/redlatch/redlatch/pool/rueidis"
 	"github.com/redlatch/redlatch/pool/valkeygo"
 )
@@ -26,6 +28,9 @@ func TestCheckSuggestsTLS(t *testing.T) {
 		v, _ := valkey.NewClient(valkey.ClientOption{InitAddress: []string{addr}, ForceSingleClient: true})
 		defer v.Close()
 		pools := map[string]pool.Pool{"rueidis": rueidispool.NewPool(r), "valkey-go": valkeygo.NewPool(v)}
+		pools["redigo with a password"] = redigo.NewPool(app.Closing(t, &redis.Pool{
+			Dial: func() (redis.Conn, error) { return redis.Dial("tcp", addr, redis.DialPassword("password")) },
+		}))
 		for name, open := range app.Drivers {
 			if name == "redigo" || strings.HasPrefix(name, "go-redis") {
 				pools[name] = open(t, addr)
