@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"unicode/utf8"
 
 	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/message"
@@ -24,8 +23,8 @@ import (
 //
 // The "lock" attribute is the name of the lock. The attributes "hold", "shared", "fence", "node", "took", "held", "delay",
 // "until" and "error" contain the other fields of the event, unless they are zero. The value of a lock is never logged,
-// because any client could release the lock with it. A name is cut after 1,024 bytes, and is written as a quoted Go string
-// if it is not valid UTF-8.
+// because any client could release the lock with it. A name is cut after 1,024 bytes. It is written as a quoted Go string
+// if it is empty, begins with a quote, has a space at either end, or has a character that is not printable.
 //
 // ExtendFailed, Degraded, NodeFailed and NodeRecovered events are logged at most once every ten seconds. For NodeFailed
 // and NodeRecovered events, this limit applies to each server separately. The "unlogged" attribute counts the events
@@ -112,7 +111,7 @@ func (e *Event) level() slog.Level {
 
 // attrs appends an attribute for each field of the event that is set.
 func (e *Event) attrs(attrs []slog.Attr) []slog.Attr {
-	attrs = append(attrs, slog.String("lock", loggedName(e.Name)))
+	attrs = append(attrs, slog.String("lock", display.Text(e.Name)))
 	if e.HoldID != 0 {
 		attrs = append(attrs, slog.Uint64("hold", e.HoldID))
 	}
@@ -141,15 +140,6 @@ func (e *Event) attrs(attrs []slog.Attr) []slog.Attr {
 		attrs = append(attrs, slog.Any("error", loggedError(e.Err)))
 	}
 	return attrs
-}
-
-// loggedName returns the attribute for a lock's name. Handlers escape control characters, but slog's JSON handler would
-// replace invalid UTF-8, so that different names look the same.
-func loggedName(name string) string {
-	if !utf8.ValidString(name) {
-		return display.Quoted(name)
-	}
-	return display.Cut(name)
 }
 
 // loggedError returns err, or a wrapper if the text of err must be escaped or cut.

@@ -13,6 +13,8 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/check"
 	"github.com/redlatch/redlatch/internal/display"
+	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/proof/texts"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
@@ -85,7 +87,7 @@ func TestErrorsAndLogsKeepText(t *testing.T) {
 		}
 		for line := range strings.Lines(log.String()) {
 			var record struct{ Lock, Error string }
-			if err := json.Unmarshal([]byte(line), &record); err != nil || record.Lock != display.Cut(text) && record.Lock != display.Text(text) {
+			if err := json.Unmarshal([]byte(line), &record); err != nil || record.Lock != display.Text(text) {
 				t.Errorf("got the name %.100q in the log (%v), want %.100q", record.Lock, err, text)
 			}
 			wantText(t, record.Error, 1, reply)
@@ -109,6 +111,26 @@ func TestReportsKeepText(t *testing.T) {
 		wantText(t, r.Err().Error(), 1, display.Quoted(text), reply)
 		if encoded, err := json.Marshal(r); err != nil || len(encoded) > 64<<10 || bytes.Contains(encoded, []byte(`\ufffd`)) {
 			t.Errorf("%.100q: got %d bytes of JSON (%v), want a short report without replaced characters", text, len(encoded), err)
+		}
+	}
+}
+
+// A secret in base64 can have the form of a value, and a program can mistake the name of its key for that of a lock.
+func TestErrorsShowOnlySignedValues(t *testing.T) {
+	for value, shown := range map[string]bool{
+		owner.NewSource("Sesame").Next():           true,
+		owner.NewSource("Sesame").Retained():       true,
+		"Sesame/Pf2iQm3kNRfI1mYxZ5xGwA4=":          false,
+		"Bearer Sesame/Pf2iQm3kNRfI1mYxZ5xGwA4=":   false,
+		"Sesame/Pf2iQm3kNRfI1mYxZ5xGwA4=/retained": false,
+	} {
+		node := locktest.PoolFunc(func(context.Context, pool.Request) (pool.Answer, error) {
+			return pool.Answer{State: pool.Other, Owner: value, TTL: time.Hour}, nil
+		})
+		err := redlatch.New(node).NewMutex("session").TryLock(t.Context())
+		failed, found := errors.AsType[*redlatch.NodeError](err)
+		if !found || strings.Contains(err.Error(), "Sesame") != shown || (failed.Owner != "") != shown {
+			t.Errorf("%q: got %v and %+v, want the holder shown: %v", value, err, failed, shown)
 		}
 	}
 }

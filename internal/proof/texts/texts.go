@@ -15,7 +15,7 @@ var parts = []string{
 	"%", "%s", "%w", "%!", `"`, "'", `\`, "\n", "\r\n", "\t", "\x00", "\x1b[2J", "\u009b", "\u202e", "\u2028", "\xff", "\xe5\x90",
 }
 
-// Sample returns each part on its own, n combinations of parts, and one text with about the given number of bytes. The
+// Sample returns each part on its own, n combinations of parts, and one text with up to the given number of bytes. The
 // result is the same in each run. Each text begins and ends with a letter.
 func Sample(n, long int) []string {
 	random := rand.New(rand.NewPCG(5, 39))
@@ -30,7 +30,7 @@ func Sample(n, long int) []string {
 		}
 		all = append(all, text+"z")
 	}
-	return append(all, "a"+strings.Repeat("名", long/3)+"z")
+	return append(all, "a"+strings.Repeat("名", (long-2)/3)+"z")
 }
 
 // maxLine is enough for a message with several texts that were cut.
