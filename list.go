@@ -44,7 +44,7 @@ func (l *Locker) List(ctx context.Context, prefix string) iter.Seq2[Status, erro
 	return func(yield func(Status, error) bool) {
 		ctx, cancel := l.untilClosed(ctx)
 		defer cancel()
-		m := l.NewMutex("list")
+		m := l.probe(prefix)
 		found, reasons := m.scan(ctx, prefix)
 		for _, status := range found {
 			if reasons = m.readable(ctx); reasons != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/redlatch/redlatch/internal/config"
 	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -69,6 +70,8 @@ func (m *Mutex) checkCommonConfig() error {
 		return m.err
 	case m.locker.err != nil:
 		return m.locker.err
+	case len(m.engine.Key) > config.MaxText:
+		return tooLong("name", m.engine.Key)
 	case m.locker.switches && !m.terms.IsDropIn():
 		return badConfig("a MultiDBClient switches between independent servers without their locks, so a lock could have two holders: " +
 			"use a client for one server, or pass one pool for each of three or more servers to New")
@@ -87,4 +90,9 @@ func (m *Mutex) checkCommonConfig() error {
 		ofReaders = m.checkShared()
 	}
 	return cmp.Or(ofPermits, ofReaders)
+}
+
+// tooLong returns the error for a text that exceeds config.MaxText. The error omits the text, which can be a value.
+func tooLong(what, text string) error {
+	return badConfig("the %s has %d bytes: it must have at most 1 MiB", what, len(text))
 }

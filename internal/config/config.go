@@ -1,7 +1,11 @@
-// Package config contains the error of an invalid configuration, for the packages that cannot import redlatch.
+// Package config contains the error and the limits of a configuration, for the packages that cannot import redlatch.
 package config
 
 import "errors"
 
 // Err is redlatch.ErrConfig.
 var Err = errors.New("redlatch: bad configuration")
+
+// MaxText is the greatest length of a name or an owner, in bytes. Each request contains both, so with a far longer text, a
+// healthy server would seem too slow.
+const MaxText = 1 << 20

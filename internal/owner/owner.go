@@ -28,6 +28,9 @@ const (
 
 	encoded  = 24 // length of the random part in characters
 	retained = "/retained"
+
+	// MaxSuffix is how many bytes a value can have beyond its text.
+	MaxSuffix = len("/") + encoded + len(retained)
 )
 
 // Process returns the default name of a lock holder: the host name, a slash, and the process ID.
