@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/chans"
+	"github.com/redlatch/redlatch/internal/config"
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/request"
@@ -18,7 +19,7 @@ import (
 const (
 	// After a job, its key is retained for maxAfterJob, or for the duration of Once if that is shorter. A standby polls
 	// pollsAfterJob times in that time. Replicas must agree on it, so it depends on no option.
-	maxAfterJob   = 10 * time.Second
+	maxAfterJob   = config.MaxAfterJob
 	pollsAfterJob = 4
 
 	// The pause between two polls is also at most 1/pauseShare of the time so far, so that the standbys of a short job return soon.

@@ -34,8 +34,9 @@ shorter timeouts apply. Both addresses must agree on TLS.
 
 Each flag for the servers overrides a variable: REDLATCH_REDIS for --redis,
 REDLATCH_PASSWORD_FILE for --password-file, and so on. An empty variable counts
-as unset. However, an empty REDLATCH_REDIS never selects the default server,
-because each machine would then have a lock of its own.
+as unset. However, redlatch rejects an empty REDLATCH_REDIS, an empty entry in a
+list, and a URL without a host. Redlatch run has no default server. Otherwise,
+an unset variable could give each machine a lock of its own.
 
 Redlatch rejects passwords on the command line, where all users can read them.
 It takes the password from the URL in a variable, from --password-file, from
@@ -54,7 +55,8 @@ type connection struct {
 	flags  *pflag.FlagSet
 	values map[string]*[]string // the keys are the names of the flags; a flag can be repeated
 
-	previous []string // the values of --previous, which only check has
+	previous  []string // the values of --previous, which only check has
+	noDefault bool     // the user must name the servers; set it before add
 }
 
 var (
@@ -64,8 +66,12 @@ var (
 
 func (c *connection) add(flags *pflag.FlagSet) {
 	c.flags, c.values = flags, make(map[string]*[]string)
+	fallback := "default " + defaultServer
+	if c.noDefault {
+		fallback = "default $REDLATCH_REDIS"
+	}
 	for _, f := range []struct{ name, usage string }{
-		{"redis", "the Redis or Valkey `servers`, separated by commas (default " + defaultServer + ")"},
+		{"redis", "the Redis or Valkey `servers`, separated by commas (" + fallback + ")"},
 		{"from", "the old `servers`, during a move to --to"},
 		{"to", "the new `servers`, during a move from --from"},
 		{"password-file", "the `file` that contains the password, for servers whose URL has none"},
@@ -229,9 +235,13 @@ func (c *connection) open() (*servers.Configuration, error) {
 	return opened, flagError(c.source("redis"), err)
 }
 
-// checkDefault returns an error if a list of servers is set but empty. With the default server, each machine would
-// have a lock of its own. Templates often leave REDLATCH_FROM and REDLATCH_TO empty, so these cause only a warning.
+// checkDefault returns an error if the subcommand has no default server, or if a list of servers is set but empty. With the
+// default server, each machine would have a lock of its own. Templates often leave REDLATCH_FROM and REDLATCH_TO empty, so
+// these cause only a warning.
 func (c *connection) checkDefault() error {
+	if c.noDefault {
+		return usageErrorf("no server is named, because --redis and REDLATCH_REDIS are missing or empty: name the same servers on all machines")
+	}
 	for _, flag := range serverFlags {
 		switch _, set := os.LookupEnv(variable(flag)); {
 		case c.flags.Changed(flag), set && flag == "redis" && !c.hasServerFlag():

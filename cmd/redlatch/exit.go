@@ -31,7 +31,7 @@ signal that has ended it. If redlatch itself fails, the exit status is
      69    too few servers can grant the lock; if a retry can help, redlatch
            first retries for up to --expiry, or with --once until -w ends
      75    the lock was lost, or the command of --once was stopped and exited 0
-    124    the command was ended after --max-hold
+    124    the command, or a process that it has left, was ended by --max-hold
     126    the command cannot be run
     127    the command was not found`
 

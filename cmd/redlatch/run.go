@@ -18,7 +18,6 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/hold"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/job"
-	"github.com/redlatch/redlatch/cmd/redlatch/internal/program"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/terminal"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
@@ -56,20 +55,21 @@ func newRun() *cobra.Command {
 	flags.BoolVarP(&f.nonblock, "nonblock", "n", false, "fail at once if the lock is held")
 	flags.VarP(&f.wait, "wait", "w", "wait for a holder for at most this many `seconds` (default: no limit)")
 	flags.VarP(&integer{&f.conflict, 0, 255}, "conflict-exit-code", "E", "the exit `status` if another client holds the lock")
-	flags.StringVarP(&f.shell, "command", "c", "", "run this `text` with sh -c")
+	flags.StringVarP(&f.shell, "command", "c", "", "run this `text` with sh, or with bash if SHELL names it")
 	flags.Var(&f.once, "once", "stand by until one host has succeeded; skip for `seconds` from its start")
 	flags.BoolVarP(&f.shared, "shared", "s", false, "run as a reader, beside other readers")
 	flags.Var(&integer{&f.permits, 1, pool.MaxPermits}, "permits", "let this `number` of commands run at the same time, up to 1024")
-	flags.Var(&f.grace, "grace", "wait this many `seconds` between SIGTERM and SIGKILL, and for processes that outlive the command")
+	flags.Var(&f.grace, "grace", "wait this many `seconds` between SIGTERM and SIGKILL")
 	flags.Var(&f.expiry, "expiry", "unless it is renewed, the lock expires after this many `seconds`")
 	flags.Var(&f.minHold, "min-hold", "if the command succeeds, keep the lock for at least this many `seconds` (default 0)")
-	flags.Var(&f.maxHold, "max-hold", "end the command after this many `seconds` (default: no limit)")
+	flags.Var(&f.maxHold, "max-hold", "end the command's processes after this many `seconds` (default: no limit)")
 	flags.Var(&f.guard, "restart-guard", "after a restart or a failover, a server grants no locks for this many `seconds`; 0: no protection (default: a pause after a restart)")
 	flags.Var(&f.delay, "start-delay", "hold the lock for this many `seconds` before the command starts (default 0)")
 	flags.BoolVar(&f.noFence, "no-fence", false, "do not set REDLATCH_FENCE, so that the servers need not allow TIME")
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "log the events of the lock to stderr")
 	recordFlags(flags, valueFlags...)
 	recordFlags(flags, "command")
+	f.noDefault = true
 	f.connection.add(flags)
 	addFlockFlags(flags, &f.shared)
 	addVersionFlag(cmd)
@@ -126,7 +126,7 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	if errors.Is(err, hold.ErrNotRun) && servers.MayContainPassword(config.Command[0]) { // a URL, or a quoted command line
 		return &statusError{statusOfNotRun(err), fmt.Errorf("%w %s: for a command line of the shell, use -c", hold.ErrNotRun, hidden)}
 	}
-	return f.status(result.Status, err)
+	return f.status(result, err)
 }
 
 // endedByCtrlC reports whether an error of hold.Run means that Ctrl-C has ended the wait for the lock.
@@ -153,6 +153,9 @@ func (f *runFlags) config(name string, arguments []string) (hold.Config, error) 
 	if err != nil {
 		return hold.Config{}, err
 	}
+	if isRelativeScript(name, command) {
+		return hold.Config{}, usageErrorf("%s is the relative path of a script, so a run by another path would use another lock: use a fixed name, or the full path", display.Quoted(name))
+	}
 	wait := time.Duration(f.wait)
 	switch {
 	case f.nonblock:
@@ -170,16 +173,16 @@ func (f *runFlags) config(name string, arguments []string) (hold.Config, error) 
 	if err != nil {
 		return hold.Config{}, err
 	}
-	options := []redlatch.Option{redlatch.WithMinHold(time.Duration(f.minHold))}
+	var options []redlatch.Option
 	if f.flags.Changed("restart-guard") { // an explicit 0 turns off the pause after a restart
 		options = append(options, redlatch.WithRestartGuard(time.Duration(f.guard)))
 	}
 	return hold.Config{
 		Name: name, Permits: f.permits, Command: command, Environment: withoutPasswords(os.Environ()), Wait: wait, Expiry: time.Duration(f.expiry), Grace: time.Duration(f.grace),
-		Options: options,
+		Options: options, MinHold: time.Duration(f.minHold),
 		MaxHold: time.Duration(f.maxHold), StartDelay: time.Duration(f.delay), NoFence: f.noFence || f.shared, Shared: f.shared,
 		Once:     time.Duration(f.once),
-		Watchdog: helper(self, watchdogName),
+		Watchdog: helper(self, job.WatchdogName),
 		Witness:  func() *exec.Cmd { return helper(self, job.WitnessName) },
 	}, nil
 }
@@ -193,7 +196,7 @@ func (f *runFlags) command(name string, arguments []string) ([]string, error) {
 	case f.shell != "" && len(arguments) > 0:
 		return nil, usageErrorf("unexpected argument %s: -c takes the whole command, so quote it", display.Quoted(arguments[0]))
 	case f.shell != "":
-		return []string{program.Shell, "-c", f.shell}, nil
+		return []string{textShell(), "-c", f.shell}, nil
 	case len(arguments) > 0:
 		return arguments, nil
 	case f.flags.Changed("command"):
@@ -220,14 +223,18 @@ func (f *runFlags) checkGrace(l *redlatch.Locker, nodeTimeout time.Duration) err
 }
 
 // status converts the result of hold.Run to an error that determines the exit status of redlatch.
-func (f *runFlags) status(ended syscall.WaitStatus, err error) error {
+func (f *runFlags) status(result hold.Result, err error) error {
+	ending := "the command was ended"
+	if result.Finished {
+		ending = "the command's background processes were ended"
+	}
 	switch {
 	case errors.Is(err, redlatch.ErrMaxHold):
-		return &statusError{statusMaxHold, fmt.Errorf("the command was ended after --max-hold %s", wording.Duration(time.Duration(f.maxHold)))}
+		return &statusError{statusMaxHold, fmt.Errorf("%s after --max-hold %s", ending, wording.Duration(time.Duration(f.maxHold)))}
 	case errors.Is(err, hold.ErrNotStarted), errors.Is(err, hold.ErrStopped):
 		return &statusError{statusLost, err}
 	case errors.Is(err, redlatch.ErrLost): // must precede ErrNoQuorum, because an error can match both
-		return &statusError{statusLost, fmt.Errorf("the command was ended: %w", err)}
+		return &statusError{statusLost, fmt.Errorf("%s: %w", ending, err)}
 	case errors.Is(err, redlatch.ErrTaken):
 		return &statusError{status: f.conflict} // like flock, print no message
 	case errors.Is(err, hold.ErrNoQuorum), errors.Is(err, redlatch.ErrNoQuorum):
@@ -237,14 +244,15 @@ func (f *runFlags) status(ended syscall.WaitStatus, err error) error {
 	case err != nil:
 		return err
 	}
-	code := ended.ExitStatus()
-	if ended.Signaled() {
-		code = 128 + int(ended.Signal())
+	switch ended := result.Status; {
+	case ended.Signaled():
+		return &statusError{status: 128 + int(ended.Signal())}
+	case ended.ExitStatus() != 0:
+		return &statusError{status: ended.ExitStatus()}
+	case result.LateSignal != 0:
+		return &statusError{status: 128 + int(result.LateSignal)}
 	}
-	if code == 0 {
-		return nil
-	}
-	return &statusError{status: code}
+	return nil
 }
 
 // statusOfNotRun returns the exit status for an error that matches hold.ErrNotRun.

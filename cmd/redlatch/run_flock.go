@@ -3,9 +3,13 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/program"
 )
 
 // flockHelp is the part of the manual of redlatch run about the flags of flock(1).
@@ -16,11 +20,12 @@ The flags of flock(1) work too, but long flags cannot be abbreviated.
     --nb, --nonblocking    the same as -n, which overrides -w
     --timeout              the same as -w; -w 0 means -n
     -x, -e, --exclusive    the default; overrides an earlier -s
-    -c                     uses sh instead of $SHELL, and takes one text
+    -c                     takes one text; uses $SHELL only if that is bash
     -o, --close            no effect: the command never inherits the lock
     -u, --unlock           rejected: use redlatch break
     -F, --no-fork          rejected: redlatch must keep renewing the lock
-    a file descriptor      rejected: move the commands into a script or -c`
+    a file descriptor      rejected: move the commands into a script or -c
+    "$0" as the name       rejected if relative: use a fixed name`
 
 // flockSpellings maps long names of flock(1) to those of redlatch run.
 var flockSpellings = map[string]string{"nb": "nonblock", "nonblocking": "nonblock", "timeout": "wait"}
@@ -75,3 +80,20 @@ func checkFlockFlags(flags *pflag.FlagSet, permits int) error {
 
 // isDescriptor reports whether flock(1) would take the argument for a file descriptor if no command follows.
 func isDescriptor(argument string) bool { return strings.Trim(argument, "0123456789") == "" }
+
+// textShell returns the shell for the text of -c. Like flock(1), it follows SHELL, but only to bash: that variable can also
+// name fish, which has another syntax, or nologin.
+func textShell() string {
+	if shell := os.Getenv("SHELL"); filepath.Base(shell) == "bash" {
+		return shell
+	}
+	return program.Shell
+}
+
+// isRelativeScript reports whether the name of a lock looks like the $0 of a script that was started by a relative path. For
+// flock(1), all paths of a file are one lock. For redlatch, each spelling is a lock of its own. A name without a slash is
+// ordinary, even if the script has that name too.
+func isRelativeScript(name string, command []string) bool {
+	isRelativePath := strings.Contains(name, "/") && !filepath.IsAbs(name)
+	return isRelativePath && (name == command[0] || program.IsScript(name))
+}

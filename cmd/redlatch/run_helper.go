@@ -16,8 +16,6 @@ import (
 // The helper processes of redlatch run are hidden subcommands. Each appears in ps under the name of its subcommand, so
 // that `pkill redlatch` and `pkill -f redlatch` spare it.
 
-const watchdogName = "watchdog"
-
 // helperProgram returns the path by which redlatch run starts its helper processes.
 func helperProgram() (string, error) {
 	const ownImage = "/proc/self/exe" // works even if an upgrade removes the file while redlatch waits for the lock
@@ -40,7 +38,7 @@ func helper(program, name string) *exec.Cmd {
 
 func newHelpers() []*cobra.Command {
 	return []*cobra.Command{
-		newHelper(watchdogName, "Kill the command of redlatch run after redlatch was killed", func() { job.Watch(os.Stdin) }),
+		newHelper(job.WatchdogName, "Kill the command of redlatch run after redlatch was killed", func() { job.Watch(os.Stdin) }),
 		newHelper(job.WitnessName, "Notice Ctrl-C and Ctrl-Z for redlatch run", func() { job.Witness(os.Stdin, os.Stdout) }),
 	}
 }

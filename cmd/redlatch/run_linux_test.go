@@ -120,7 +120,7 @@ func TestWithoutProc(t *testing.T) {
 	} {
 		t.Run(call, func(t *testing.T) {
 			t.Parallel()
-			h := newHost(t, map[string]string{"script": "sleep 600 & exit 3"})
+			h := newHost(t, map[string]string{"script": "sleep 600 & (sleep 0.3; kill $!) & exit 3"})
 			h.start(`ln -s $redlatch linked; ` + hideProc + `'` + call + ` run --grace 0.1 job sh script' 2>stderr; echo $? >status`)
 			if status := h.number("status"); status != want || h.steps() > 0 {
 				t.Errorf("got the status %d, %q and the processes %v, want %d and no step", status, h.read("stderr"), h.processes(), want)

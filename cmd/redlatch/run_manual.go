@@ -23,11 +23,15 @@ Redlatch holds the lock until all processes of the command have ended. On Linux,
 they include those in other process groups, as below timeout(1) or set -m. On
 other systems, they are only the command's own group.
 
-When the command has exited, its other processes have the time of --grace to end
-by themselves. Then they receive SIGTERM, and SIGKILL after another --grace, and
-redlatch names one of them. The command keeps its exit status, even if the lock
-is lost or --max-hold passes meanwhile. Only a SIGINT in that wait makes the
-status 130.
+If the command exits by itself, its remaining processes keep the lock until they
+end, as with flock(1). After --grace, redlatch names one of them on stderr. Only
+--max-hold limits that wait, so stop your helpers before the script exits.
+
+Those processes might be part of the work. If --max-hold or a loss ends them,
+the status is therefore 124 or 75. If a signal interrupts them after a success,
+the status is 128 plus its number. The command's success still counts for
+--min-hold. It also counts for --once, except after a signal. After a loss,
+redlatch can record the success only if the lock is free again.
 
 The environment of the command contains these variables:
 
@@ -49,12 +53,17 @@ redlatch does not remove.
 
 Signals:
 
-Redlatch forwards INT, TERM, HUP and QUIT to the command's processes, and USR1
-and USR2 to the command's own process. It drops the immediate copy of a signal
-that timeout(1) sends. After a SIGTERM, it waits for the processes that ran at
-that time, until the lock is lost or --max-hold has passed. Younger processes
-then have the time of --grace. In a systemd unit, set KillMode=mixed, or the
-processes receive SIGTERM from both systemd and redlatch.
+Redlatch forwards INT, TERM and QUIT to the command's processes, and USR1 and
+USR2 to the command's own process. Without a terminal, HUP asks for a reload, so
+it too goes only to the command's own process. With a terminal, HUP goes to all.
+Redlatch drops the immediate copy of a signal that timeout(1) sends.
+
+When a signal has ended the command, its other processes have the time of
+--grace to end by themselves. Then they receive SIGTERM, and SIGKILL after
+another --grace. After a SIGTERM, redlatch first waits for the processes that
+ran at that time, until the lock is lost or --max-hold has passed. In a systemd
+unit, set KillMode=mixed, or the processes receive SIGTERM from both systemd and
+redlatch.
 
 The terminal:
 
@@ -71,9 +80,13 @@ background may skip its prompt. To prevent that, begin the command with stty:
 
 Processes that redlatch cannot end:
 
-A daemon that calls setsid continues without the lock. So does a job behind a
-client such as docker exec, kubectl exec or ssh, which outlives that client. Run
-redlatch on the far side instead.
+If the command exits by itself, a daemon that has called setsid continues
+without the lock. But if a signal, a loss or --max-hold stops the command,
+redlatch also ends its processes in other sessions. That includes both a step
+below su -c and a daemon.
+
+A job behind a client such as docker exec, kubectl exec or ssh outlives that
+client. Run redlatch on the far side instead.
 
 Only root can kill the processes of another user, so use "sudo redlatch run NAME
 COMMAND" instead of "redlatch run NAME sudo COMMAND". Such a process keeps the

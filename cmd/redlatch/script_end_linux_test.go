@@ -10,10 +10,11 @@ import (
 	"testing"
 )
 
-// scattered starts its steps in all ways that lead out of the script's process group, and a daemon.
+// scattered starts its steps in all ways that lead out of the script's process group, or its session.
 const scattered = `#!/usr/bin/env bash
 echo $PPID >pid
-setsid sh -c 'echo >>ready; exec sleep 700' &
+setsid ./step &
+setsid -f ./step
 timeout 600 ./step &
 (env -i PATH="$PATH" timeout 600 ./step &)
 sh -c 'timeout 600 sh -c "timeout 600 ./step; true"; true' &
@@ -26,7 +27,7 @@ wait
 `
 
 // scatteredSteps is the number of lines that the script scattered writes to the file "ready".
-const scatteredSteps = 8
+const scatteredSteps = 9
 
 // However a run ends, it ends all processes of its command, and no others.
 func TestAllProcessesEnd(t *testing.T) {
@@ -50,7 +51,7 @@ func TestAllProcessesEnd(t *testing.T) {
 				t.Parallel()
 				h := newHost(t, map[string]string{"script": scattered, "step": "#!/bin/sh\n" + test.trap + "\necho >>ready; exec sleep 600"})
 				launch(h, `timeout 700 sleep 701 & sleep 701 &
-					(timeout 700 sleep 701 & exec $redlatch run `+test.flags+` job ./script 2>stderr); echo $? >status; wait`)
+					(timeout 700 sleep 701 & setsid sleep 701 & exec $redlatch run `+test.flags+` job ./script 2>stderr); echo $? >status; wait`)
 				h.await("the steps", func() bool { return h.read("ready") == strings.Repeat("\n", scatteredSteps) || h.read("status") != "" })
 				complete := h.read("status") == "" // on a busy machine, a short lock can end before the script has started
 				if complete {
@@ -63,10 +64,7 @@ func TestAllProcessesEnd(t *testing.T) {
 				} else if status := h.number("status"); status != test.status || h.steps() > 0 {
 					t.Errorf("got the status %d and the processes %v, want %d and no step", status, h.processes(), test.status)
 				}
-				h.await("the other processes", func() bool { return h.running("sleep 701") == 3 })
-				if complete {
-					h.await("the daemon", func() bool { return h.running("sleep 700") == 1 })
-				}
+				h.await("the other processes", func() bool { return h.running("sleep 701") == 4 })
 			})
 		}
 	}
@@ -129,21 +127,16 @@ func TestOneSIGTERMStaysOne(t *testing.T) {
 	}
 }
 
-// A SIGTERM that arrives after the script has exited also lets a worker drain beyond --grace. On a busy machine, the grace
-// period can end before the signal, so the test then tries a longer one.
+// A SIGTERM that arrives after the script has exited also lets a worker drain beyond --grace.
 func TestSIGTERMAfterTheScript(t *testing.T) {
 	t.Parallel()
-	const script = `export target=$PPID; (while kill -0 $$ 2>/dev/null; do sleep 0.01; done; exec ./worker) &`
-	var got string
-	for _, grace := range []string{"0.3", "2", "10"} {
-		h := newHost(t, map[string]string{"script": script, "worker": worker + "sleep " + grace})
-		h.start(`$redlatch run --grace ` + grace + ` job bash script 2>stderr; echo $? >status`)
-		h.number("status")
-		if got = h.read("log") + h.read("stderr") + h.read("status"); got == "signal\nheld\n0\n" {
-			return
-		}
+	const script = `export target=$PPID; (until [ -s stderr ]; do sleep 0.01; done; exec ./worker) &`
+	h := newHost(t, map[string]string{"script": script, "worker": worker})
+	h.start(`$redlatch run --grace 0.01 job sh script 2>stderr; echo $? >status`)
+	if got := h.summary(); h.read("log")+h.read("status") != "signal\nheld\n143\n" {
+		t.Errorf("%s, want one signal, a held lock and the status 143", got)
 	}
-	t.Errorf("got %q, want one signal, a held lock, no message and the status 0", got)
+	h.wantMatch("stderr", keeps)
 }
 
 // A forwarded SIGTERM ends these scripts, although their steps are hard to reach.
@@ -245,4 +238,21 @@ func TestUserSignals(t *testing.T) {
 		t.Errorf("got the status %d, want that of a child that has lived until its SIGKILL", status)
 	}
 	h.want("log", "one\ntwo\n")
+}
+
+// Without a terminal, SIGHUP asks a daemon to reload. Its workers continue, even after the daemon has exited.
+func TestReload(t *testing.T) {
+	t.Parallel()
+	const script = `echo $PPID >pid; sh worker & trap 'echo reloaded >>log; over=yes' HUP
+		until [ -e ready ]; do sleep 0.01; done; kill -HUP $PPID; until [ $over ]; do :; done`
+	const worker = `touch ready; until [ -e finish ]; do sleep 0.01; done; echo finished >>log`
+	h := newHost(t, map[string]string{"script": script, "worker": worker})
+	h.start(`$redlatch run --grace 0.01 job sh script 2>stderr; echo $? >status`)
+	h.wantLockKept()
+	syscall.Kill(h.number("pid"), syscall.SIGHUP)
+	h.wantLockKept()
+	h.touch("finish")
+	if got := h.summary(); h.read("log")+h.read("status") != "reloaded\nfinished\n0\n" {
+		t.Error(got)
+	}
 }

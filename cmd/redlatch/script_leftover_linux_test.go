@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 )
 
 // This file tests the processes that outlive a script.
@@ -17,21 +18,106 @@ const ended = "redlatch: sh has exited: its background processes were ended befo
 // untilScriptEnds is a part of a script. It waits until redlatch has collected the exit status of the script.
 const untilScriptEnds = "while kill -0 $$ 2>/dev/null; do sleep 0.01; done; "
 
-// With flock(1), a process that a script leaves behind keeps the lock. Redlatch ends it, and says so.
+// leftovers are the ways in which a script can leave the process "sleep 600" behind.
+var leftovers = []string{
+	"sleep 600 &",
+	"timeout 600 sleep 600 &",
+	"trap '' TERM; sleep 600 &",
+	"bash -c 'ulimit -Sx hard; set -m; sleep 600 &';", // runuser also resets the limits
+}
+
+// keeps matches the message about a process that keeps the lock.
+const keeps = `redlatch: sh has exited, but \w+ \(process \d+\) still runs, and keeps the lock\n`
+
+// wantMatch checks the whole contents of a file.
+func (h *host) wantMatch(name, pattern string) {
+	h.Helper()
+	if got := h.read(name); !regexp.MustCompile(`^` + pattern + `$`).MatchString(got) {
+		h.Errorf("%s: got %q, want %q", name, got, pattern)
+	}
+}
+
+// signalAll sends a signal to the processes with the given command line, once there is one.
+func (h *host) signalAll(line string, s syscall.Signal) {
+	h.Helper()
+	h.await(line, func() bool { return h.running(line) > 0 })
+	for pid, its := range h.processes() {
+		if its == line {
+			syscall.Kill(pid, s)
+		}
+	}
+}
+
+// wantLockKept waits until redlatch has named a process that keeps the lock. It checks that the run then continues.
+func (h *host) wantLockKept() {
+	h.Helper()
+	h.await("the message", func() bool { return h.read("stderr")+h.read("status") != "" })
+	h.start(`$redlatch run -w 0.5 job true; echo $? >next`)
+	if next := h.number("next"); next != 1 || h.read("status") != "" {
+		h.Fatalf("got the status %d of the next run, and %q, want a lock that is still held", next, h.read("stderr"))
+	}
+}
+
+// As with flock(1), a process that a script leaves behind keeps the lock. Redlatch says so once.
 func TestProcessThatOutlivesTheGrace(t *testing.T) {
-	const withoutMark = "bash -c 'ulimit -Sx hard; set -m; sleep 600 &';" // runuser also resets the limits
-	for _, script := range []string{"sleep 600 &", "timeout 600 sleep 600 &", "trap '' TERM; sleep 600 &", withoutMark} {
+	for _, script := range leftovers {
 		t.Run(script, func(t *testing.T) {
 			t.Parallel()
 			h := newHost(t, map[string]string{"script": script + " exit 3"})
 			h.start(`(sleep 700 & exec $redlatch run --grace 0.1 job sh script 2>stderr); echo $? >status`)
-			if status, left := h.number("status"), h.running("sleep 600"); status != 3 || left > 0 {
-				t.Errorf("got the status %d and %d processes, want 3 and none", status, left)
-			}
-			if got := h.read("stderr"); !regexp.MustCompile(`^` + ended + `\w+ \(process \d+\)\n$`).MatchString(got) {
-				t.Errorf("got %q, want %q and a process", got, ended)
-			}
+			h.wantLockKept()
+			h.signalAll("sleep 600", syscall.SIGKILL)
+			h.await("the end", func() bool { return h.read("status") != "" })
+			h.want("status", "3\n")
+			h.wantMatch("stderr", keeps)
 			wantFree(t, h.server, "job")
+		})
+	}
+}
+
+// Without a terminal, only another process can have stopped a leftover, and can resume it.
+func TestStoppedLeftover(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, map[string]string{
+		"script": `sh upload & until grep -q stopped /proc/$!/status; do :; done`,
+		"upload": `kill -STOP $$; echo complete >log`,
+	})
+	h.start(`$redlatch run --grace 0 job sh script 2>stderr; echo $? >status`)
+	h.wantLockKept()
+	h.signalAll("sh upload", syscall.SIGCONT)
+	if got := h.summary(); h.read("status")+h.read("log") != "0\ncomplete\n" {
+		t.Error(got)
+	}
+}
+
+// The processes of a killed script have only --grace. Redlatch then ends them, and says so.
+func TestProcessThatOutlivesAKilledScript(t *testing.T) {
+	for _, script := range leftovers {
+		t.Run(script, func(t *testing.T) {
+			t.Parallel()
+			h := newHost(t, map[string]string{"script": script + " kill -KILL $$"})
+			h.start(`(sleep 700 & exec $redlatch run --grace 0.1 job sh script 2>stderr); echo $? >status`)
+			if status, left := h.number("status"), h.running("sleep 600"); status != 137 || left > 0 {
+				t.Errorf("got the status %d and %d processes, want 137 and none", status, left)
+			}
+			h.wantMatch("stderr", ended+`\w+ \(process \d+\)\n`)
+			wantFree(t, h.server, "job")
+		})
+	}
+}
+
+// A signal that ends a leftover might have cut the work short, so the run does not succeed.
+func TestSignalAfterTheScript(t *testing.T) {
+	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGQUIT} {
+		t.Run(s.String(), func(t *testing.T) {
+			t.Parallel()
+			h := newHost(t, map[string]string{"script": "echo $PPID >pid; sleep 600 &"})
+			h.start(`$redlatch run --grace 0.1 job sh script 2>stderr; echo $? >status`)
+			h.wantLockKept()
+			syscall.Kill(h.number("pid"), s)
+			if got := h.summary(); h.number("status") != statusAfter(s) || h.steps() > 0 {
+				t.Error(got)
+			}
 		})
 	}
 }
@@ -39,7 +125,7 @@ func TestProcessThatOutlivesTheGrace(t *testing.T) {
 // A message of redlatch that has no reader neither ends the command nor leaves the lock taken.
 func TestMessagesWithoutAReader(t *testing.T) {
 	h := newHost(t, nil)
-	h.start(`exec 5> >(true); wait $!; $redlatch run -v --grace 0 job -c 'sleep 600 & exit 3' 2>&5; echo $? >status`)
+	h.start(`exec 5> >(true); wait $!; $redlatch run -v --grace 0 job -c 'sleep 0.2 & exit 3' 2>&5; echo $? >status`)
 	if status := h.number("status"); status != 3 {
 		t.Errorf("got the status %d, want 3", status)
 	}
@@ -76,7 +162,7 @@ func TestHelperAfterSIGTERM(t *testing.T) {
 func TestLeftoverWithoutGrace(t *testing.T) {
 	t.Parallel()
 	for range 20 {
-		h := newHost(t, map[string]string{"script": `sleep 600 & echo $! >helper; until grep -q sleep /proc/$!/comm; do :; done`})
+		h := newHost(t, map[string]string{"script": `sleep 600 & echo $! >helper; until grep -q sleep /proc/$!/comm; do :; done; kill -KILL $$`})
 		h.start(`$redlatch run --grace 0 --expiry 200 --node-timeout 20 job sh script 2>stderr; echo $? >status`)
 		h.number("status")
 		h.want("stderr", fmt.Sprintf("%ssleep (process %d)\n", ended, h.number("helper")))
@@ -123,17 +209,23 @@ func (h *host) summary() string {
 	return fmt.Sprintf("got the status %d, the log %q, the keys %q and %q", status, h.read("log"), h.server.Keys(), h.read("stderr"))
 }
 
-// After a script's exit, --max-hold changes neither the status nor --min-hold, and cuts no output off.
+// retentions are the flags with which the success of a script keeps other hosts from repeating it.
+var retentions = []string{"--min-hold 1h", "--once 1h"}
+
+// If --max-hold ends a leftover, the status says so. But no host repeats the script.
 func TestMaxHoldAfterTheScript(t *testing.T) {
-	t.Parallel()
-	onShortLock(t, func(seconds int) (bool, string) {
-		script := fmt.Sprintf("(sleep %d.2; echo complete >log) & trap '' TERM; sleep 600 &", seconds)
-		h := newHost(t, map[string]string{"script": script})
-		h.start(fmt.Sprintf(`$redlatch run --min-hold 1h --max-hold %d --grace %d job sh script 2>stderr; echo $? >status`, seconds, seconds+1))
-		got := h.summary()
-		complete := h.read("log") == "complete\n" && strings.HasPrefix(h.read("stderr"), ended)
-		return h.number("status") == 0 && complete && h.retained() && h.steps() == 0, got
-	})
+	for _, retention := range retentions {
+		t.Run(retention, func(t *testing.T) {
+			t.Parallel()
+			onShortLock(t, func(seconds int) (bool, string) {
+				h := newHost(t, map[string]string{"script": "trap '' TERM; sleep 600 &"})
+				h.start(fmt.Sprintf(`$redlatch run %s --max-hold %d --grace 0.1 job sh script 2>stderr; echo $? >status`, retention, seconds))
+				got := h.summary()
+				reported := strings.Contains(h.read("stderr"), "background processes were ended after --max-hold")
+				return h.number("status") == statusMaxHold && reported && h.retained() && h.steps() == 0, got
+			})
+		})
+	}
 }
 
 // A command receives SIGTERM and its grace even if redlatch notices --max-hold late.
@@ -159,18 +251,52 @@ func TestMaxHoldBeforeTheScript(t *testing.T) {
 	wantFree(t, h.server, "job")
 }
 
-// A script keeps its status if the lock is lost after its exit. Redlatch ends the other processes, and reports both.
+// If a loss ends a leftover, the status says so. But no host repeats a script that has succeeded.
 func TestLossAfterTheScript(t *testing.T) {
+	for _, retention := range retentions {
+		for _, exit := range []string{"exit 0", "exit 3"} {
+			t.Run(retention+" "+exit, func(t *testing.T) {
+				t.Parallel()
+				h := newHost(t, map[string]string{"script": "sleep 600 & " + exit})
+				h.start(`$redlatch run ` + retention + ` --grace 0.1 job sh script 2>stderr; echo $? >status`)
+				h.await("the message", func() bool { return h.read("stderr") != "" })
+				h.server.Del("job")
+				got := h.summary()
+				reported := strings.Contains(h.read("stderr"), `background processes were ended: lock "job": the lock is lost`)
+				retained := h.retained() && h.server.TTL("job") > 50*time.Minute
+				if h.number("status") != statusLost || !reported || retained != (exit == "exit 0") || h.steps() > 0 {
+					t.Error(got)
+				}
+			})
+		}
+	}
+}
+
+// If another client has the lock after the loss, the success cannot be recorded, and redlatch says so.
+func TestRivalAfterTheScript(t *testing.T) {
 	t.Parallel()
-	onShortLock(t, func(seconds int) (bool, string) {
-		h := newHost(t, map[string]string{"script": "(" + untilScriptEnds + "touch ready; exec sleep 600) & exit 3"})
-		h.start(fmt.Sprintf(`$redlatch run --expiry %d --grace %d job sh script 2>stderr; echo $? >status`, 4*seconds+1, 2*seconds))
-		h.awaitFile("ready")
-		h.server.Del("job")
-		got := h.summary()
-		reported := strings.HasPrefix(h.read("stderr"), ended) && strings.Contains(h.read("stderr"), `warning: lock "job": the lock is lost`)
-		return h.number("status") == 3 && reported && h.steps() == 0, got
-	})
+	h := newHost(t, map[string]string{"script": "sleep 600 &"})
+	h.start(`$redlatch run --min-hold 1h --grace 0.1 job sh script 2>stderr; echo $? >status`)
+	h.await("the message", func() bool { return h.read("stderr") != "" })
+	h.server.Set("job", "rival")
+	got := h.summary()
+	if value, _ := h.server.Get("job"); h.number("status") != statusLost || value != "rival" || !strings.Contains(got, "another host might repeat it") {
+		t.Error(got)
+	}
+}
+
+// If the watchdog has killed a leftover, the run does not succeed.
+func TestLeftoverWhileRedlatchIsStopped(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, map[string]string{"script": "echo $PPID >pid; sleep 600 &"})
+	h.start(`$redlatch run --expiry 3 --grace 0 job sh script 2>stderr; echo $? >status`)
+	h.await("the message", func() bool { return h.read("stderr") != "" })
+	syscall.Kill(h.number("pid"), syscall.SIGSTOP)
+	h.await("the watchdog", func() bool { return h.steps() == 0 })
+	syscall.Kill(h.number("pid"), syscall.SIGCONT)
+	if got := h.summary(); h.number("status") != statusLost {
+		t.Error(got)
+	}
 }
 
 // A script has not finished if it ends while redlatch is stopped beyond the expiry, because the watchdog may have ended it.
@@ -212,18 +338,18 @@ func TestDaemonOfAnotherUser(t *testing.T) {
 	skipUnlessRoot(t)
 	for name, rest := range map[string]string{
 		"alone":         "",
-		"beside a step": "set +m; trap '' TERM; sleep 600 &",
+		"beside a step": "set +m; (sleep 0.5; echo complete >log) &",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			h := newHost(t, map[string]string{"script": "set -m; " + foreign + rest + " exit 3"})
 			h.start(withoutKill + `$redlatch run --grace 0.1 job bash script 2>stderr; echo $? >status`)
-			if status := h.number("status"); status != 3 || h.steps() > 0 {
-				t.Errorf("got the status %d and the processes %v, want 3 and no step", status, h.processes())
+			if status := h.number("status"); status != 3 || (h.read("log") != "") != (rest != "") {
+				t.Errorf("got the status %d and the log %q, want 3 and a complete step", status, h.read("log"))
 			}
 			want := fmt.Sprintf("(process %d) runs as another user, and continues without the lock\n", h.number("foreign"))
-			if got := h.read("stderr"); !strings.HasSuffix(got, want) || strings.Contains(got, "were ended") != (rest != "") {
-				t.Errorf("got %q, want %q, after a message only if a step was ended", got, want)
+			if got := h.read("stderr"); !strings.HasSuffix(got, want) || strings.Contains(got, "were ended") {
+				t.Errorf("got %q, want %q, and no ended process", got, want)
 			}
 			wantFree(t, h.server, "job")
 		})

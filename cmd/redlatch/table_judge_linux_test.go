@@ -126,6 +126,7 @@ func (p *cellPlay) judgeLog() {
 	p.wantFromEachJob("finished", p.count("finished"), p.event.signal == 0)
 	p.wantFromEachJob("signal", p.count("signal"), p.handlesSignal())
 	p.wantFromEachJob("cleaned", p.count("cleaned"), p.cleansUp())
+	p.wantFromEachJob("outlived", p.count("outlived"), p.job.leftover)
 	if p.interruptsCaller() && p.count("next") > 0 {
 		p.Error("the caller has continued after Ctrl-C")
 	}
@@ -135,10 +136,10 @@ func (p *cellPlay) judgeLog() {
 func (p *cellPlay) judgeMessages() {
 	output := p.output()
 	for text, due := range map[string]bool{
-		"background processes were ended": p.job.leftover,
-		"the lock is lost":                p.event.loss,
-		"redlatch: ":                      p.job.leftover || p.event.loss,
-		"DATA RACE":                       false,
+		"keeps the lock":   p.job.leftover,
+		"the lock is lost": p.event.loss,
+		"redlatch: ":       p.job.leftover || p.event.loss,
+		"DATA RACE":        false,
 	} {
 		p.wantFromEachJob(text, strings.Count(output, text), due)
 	}

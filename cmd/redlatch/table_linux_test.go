@@ -138,7 +138,7 @@ var tableJobs = []tableJob{
 
 	{name: "helper", epilogue: true, cleanup: cleansAtExit, script: `work; exec 3> >(read -r; clean)`},
 	{name: "kill-0", epilogue: true, script: `work; trap '' TERM; kill 0`},
-	{name: "leftover", epilogue: true, leftover: true, script: `work; sleep 600 &`},
+	{name: "leftover", epilogue: true, leftover: true, script: `work; (until [ -e announced ]; do sleep 0.01; done; echo outlived >>log) &`},
 }
 
 // A tableEvent happens while the job works.

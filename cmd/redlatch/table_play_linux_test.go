@@ -47,6 +47,11 @@ func (c cell) play(t *testing.T) {
 	if c.event.signal == 0 {
 		finishWork()
 	}
+	if c.job.leftover {
+		p.await("the message about the leftover", func() bool { return strings.Count(p.output(), "keeps the lock") == len(p.locks) })
+		p.wantHeld()
+		p.touch("announced")
+	}
 	if c.cleansUp() {
 		p.awaitGate("cleans", atCleanup)
 		if !c.event.loss {

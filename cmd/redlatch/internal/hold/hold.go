@@ -36,7 +36,8 @@ type Config struct {
 
 	Wait    time.Duration // how long to wait for the lock; 0: do not wait; negative: no limit
 	Expiry  time.Duration
-	MaxHold time.Duration     // for how long the command may run; 0: no limit
+	MinHold time.Duration     // for how long a successful command keeps the lock
+	MaxHold time.Duration     // for how long the command's processes may run; 0: no limit
 	Grace   time.Duration     // the time between SIGTERM and SIGKILL; see also [Run]
 	Options []redlatch.Option // further options of the lock
 
@@ -55,7 +56,12 @@ type Config struct {
 
 // A Result tells how a command has ended.
 type Result struct {
-	Status syscall.WaitStatus
+	Status   syscall.WaitStatus
+	Finished bool // the command has exited by itself under the lock; also set beside an error
+
+	// LateSignal is the signal that Run has forwarded to processes that had outlived the finished command, or 0. Those processes
+	// might have been part of the work.
+	LateSignal syscall.Signal
 
 	// Interrupted means that the caller's script should stop, for one of these reasons: SIGINT has killed the command, the
 	// command has failed after a Ctrl-C, or SIGINT has arrived after the command's end.
@@ -76,8 +82,9 @@ var (
 // Run waits for the lock, and runs the command with the standard input and output of this process. It releases the lock
 // when all processes of the command have ended: see package job.
 //
-// After the command has exited, its other processes have Config.Grace to end by themselves, and then Run terminates them.
-// If Run has forwarded a SIGTERM, it first waits for the processes that ran at that time. [transitions] has the details.
+// If the command has exited by itself, Run waits for its other processes. After a signal, they have Config.Grace to end, and
+// then Run terminates them. If Run has forwarded a SIGTERM, it first waits for the processes that ran at that time.
+// [transitions] has the details.
 //
 // If the lock is about to expire, Run terminates the processes before another client can acquire the lock. The
 // error then matches redlatch.ErrLost. After Config.MaxHold, Run terminates them and returns an error that matches
@@ -94,8 +101,8 @@ var (
 //   - context.Cause(ctx), if ctx was cancelled
 //   - the error of redlatch.Locker.Hold
 //
-// After the command has started, Run ignores ctx. If the command has exited by itself under the lock, Run returns the
-// result and no error, even if the lock is lost or Config.MaxHold passes afterwards.
+// After the command has started, Run ignores ctx. If the command has exited with 0 under the lock, the lock is retained
+// for Config.MinHold or Config.Once, even if a loss or Config.MaxHold then ends the other processes.
 func Run(ctx context.Context, c Config) (result Result, err error) {
 	p, err := program.Find(c.Command)
 	if err != nil { // the command cannot be run, so do not wait for the lock
@@ -109,7 +116,7 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 	options := append([]redlatch.Option{
 		redlatch.WithExpiry(c.Expiry), redlatch.WithGrace(c.Grace + KillMargin), redlatch.WithStartDelay(c.StartDelay),
 		redlatch.WithOwner(holder), redlatch.WithPermits(cmp.Or(c.Permits, 1)), w.observeServers, watchful,
-		redlatch.WithMaxHold(c.renewalLimit()),
+		redlatch.WithMinHold(c.MinHold), redlatch.WithMaxHold(c.renewalLimit()),
 		redlatch.WithHooks(w.onEvent, func(_ context.Context, e redlatch.Event) {
 			if e.Kind == redlatch.Extended {
 				select {
@@ -147,7 +154,7 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 		releaseUnfinished(held)
 		err = context.Cause(ctx)
 	default:
-		r := &run{Config: c, lock: held, extended: extended}
+		r := &run{Config: c, locker: locker, lock: held, extended: extended, retainUntil: c.retainUntil(w.start)}
 		result, err = r.complete(p)
 		if r.job != nil {
 			defer r.job.SignalPeers() // after the pending releases
@@ -163,6 +170,15 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 
 // standBy is an option that makes redlatch.Locker.Hold acquire the lock as Once does.
 func standBy(m *redlatch.Mutex) { dropin.Of(m).Settings.Once = true }
+
+// retainUntil returns the end of Once or MinHold for a run that began to wait at the given time. Call it when the command
+// starts. Once counts that wait, and MinHold counts the start delay.
+func (c Config) retainUntil(began time.Time) time.Time {
+	if c.Once > 0 {
+		return began.Add(c.Once)
+	}
+	return time.Now().Add(c.MinHold - c.StartDelay)
+}
 
 // renewalLimit returns for how long the lock is renewed, or 0 for no limit. That limit frees the lock from a process that
 // redlatch cannot kill. It follows the latest SIGKILL, because the library ignores --min-hold for a lock that has reached it.

@@ -21,17 +21,22 @@ import (
 // A run is a command that runs while the lock is held.
 type run struct {
 	Config
-	lock     *redlatch.Held
-	extended <-chan struct{}       // receives a message when the lock was extended
-	signals  <-chan syscall.Signal // Config.Signals, without copies
-	limit    context.Context       // ends when MaxHold has passed
+	locker      *redlatch.Locker
+	lock        *redlatch.Held
+	retainUntil time.Time             // the end of MinHold or Once
+	extended    <-chan struct{}       // receives a message when the lock was extended
+	signals     <-chan syscall.Signal // Config.Signals, without copies
+	limit       context.Context       // ends when MaxHold has passed
 
 	job         *job.Job // nil unless the command has started
 	ended       syscall.WaitStatus
-	finished    bool // the command has exited by itself under the lock, so its status counts whatever happens later
+	finished    bool // the command has exited by itself under the lock, so its success counts for MinHold and Once
+	cutOff      bool // a loss or MaxHold has ended processes that had outlived the command
 	stopped     bool // the command was told to stop, so the status 0 does not prove that it has done its work
 	ctrlC       bool // the command has received a Ctrl-C that has also interrupted the caller of redlatch
 	interrupted bool // redlatch has received SIGINT after the command's end
+
+	lateSignal syscall.Signal // see Result.LateSignal
 }
 
 // complete runs the command, and releases the lock.
@@ -45,7 +50,7 @@ func (r *run) complete(p program.Program) (Result, error) {
 		defer stop()
 	}
 	if err := r.release(r.run(p)); err != nil {
-		return Result{}, err
+		return Result{Finished: r.finished}, err
 	}
 	for len(r.signals) > 0 { // these signals have arrived during the release
 		if <-r.signals == syscall.SIGINT {
@@ -55,7 +60,7 @@ func (r *run) complete(p program.Program) (Result, error) {
 	killed := r.ended.Signal() == syscall.SIGINT
 	ctrlC := r.ctrlC || r.job.MissedSignal() == syscall.SIGINT
 	gaveUp := ctrlC && r.ended.ExitStatus() != 0
-	return Result{Status: r.ended, Interrupted: killed || gaveUp || r.interrupted}, nil
+	return Result{Status: r.ended, Finished: r.finished, LateSignal: r.lateSignal, Interrupted: killed || gaveUp || r.interrupted}, nil
 }
 
 // run runs the command, and returns when its processes have ended. It returns an error only if the command was not started.
@@ -118,42 +123,6 @@ func (r *run) environment() []string {
 		return slices.DeleteFunc(variables, func(v string) bool { return strings.HasPrefix(v, fence) })
 	}
 	return append(variables, fmt.Sprint(fence, r.lock.Fence()))
-}
-
-// release releases the lock, and returns the error that Run must return. Its argument is the result of r.run. If the
-// command has finished, a lost lock or a failed release only causes a warning, because the command did its work while the
-// lock was held.
-func (r *run) release(err error) error {
-	lost := r.lock.Context().Err() != nil
-	tooLong := !r.finished && r.pastMaxHold()
-	stoppedEarly := r.Once > 0 && r.stopped && r.ended.ExitStatus() == 0
-	failed := err != nil || tooLong || stoppedEarly || r.ended.ExitStatus() != 0
-	var released error
-	if failed && !lost {
-		released = releaseUnfinished(r.lock)
-	} else {
-		released = r.lock.Release()
-	}
-	switch {
-	case err != nil:
-		return err
-	case tooLong:
-		return redlatch.ErrMaxHold
-	case lost && !r.finished:
-		return r.Servers.Explain(released)
-	case released != nil:
-		r.printf("warning: %v", r.Servers.Explain(released))
-	}
-	if stoppedEarly {
-		return ErrStopped
-	}
-	return nil
-}
-
-// releaseUnfinished releases a lock at once. Held.Release would retain it for the minimum hold, which marks the job as done.
-func releaseUnfinished(lock *redlatch.Held) error {
-	held := lock.Context()
-	return redlatch.FromContext(held).Unlock(held)
 }
 
 // pastMaxHold reports whether MaxHold has passed. It checks the clock, because a timer can fire late.

@@ -8,8 +8,9 @@ type state int
 const (
 	running   state = iota + 1 // the command works
 	settling                   // the command of Once has exited with 0, and a signal that has caused this can still arrive
+	outliving                  // the command has exited by itself, and its remaining processes keep the lock, as with flock(1)
 	draining                   // SIGTERM was forwarded, and a process that ran at that time still works
-	lingering                  // the command has ended, and the remaining processes have Grace to end by themselves
+	lingering                  // a signal has cut the job short, and the remaining processes have Grace to end by themselves
 	ending                     // redlatch has sent a SIGTERM of its own, and SIGKILL follows after Grace
 	killing                    // redlatch sends SIGKILL until the processes have ended
 	over                       // the lock can be released
@@ -19,12 +20,14 @@ const (
 type event int
 
 const (
-	sigterm event = iota + 1 // redlatch has received SIGTERM
-	exited                   // the command has ended
-	claimed                  // the command of Once has exited with 0; accompanies exited
-	lost                     // the lock was lost, or is about to expire
-	overdue                  // MaxHold has passed
-	timeUp                   // the time of the state has passed, or the deadline for SIGKILL has come
+	sigterm    event = iota + 1 // redlatch has received SIGTERM
+	stopSignal                  // redlatch has forwarded another signal that asks the job to end
+	exited                      // the command has ended
+	completed                   // the command has exited by itself, without a signal; accompanies exited
+	claimed                     // the command of Once has done so with the status 0; accompanies completed
+	lost                        // the lock was lost, or is about to expire
+	overdue                     // MaxHold has passed
+	timeUp                      // the time of the state has passed, or the deadline for SIGKILL has come
 
 	// A search finds the following events after the command has ended: see [job.Survey].
 	gone        // all processes have ended
@@ -37,16 +40,27 @@ const (
 // states, the supervisor forwards the other signals to the job, and the lock's deadlines to the watchdog.
 var transitions = map[state]map[event]state{
 	running: {
-		sigterm: draining,
-		claimed: settling,
-		exited:  lingering,
-		lost:    ending,
-		overdue: ending,
+		sigterm:   draining,
+		claimed:   settling,
+		completed: outliving,
+		exited:    lingering,
+		lost:      ending,
+		overdue:   ending,
 	},
 	settling: {
-		sigterm: draining,
-		lost:    ending,
-		timeUp:  lingering,
+		sigterm:    draining,
+		stopSignal: lingering,
+		lost:       ending,
+		timeUp:     outliving,
+	},
+	outliving: {
+		sigterm:     draining,
+		stopSignal:  lingering,
+		lost:        ending,
+		overdue:     ending,
+		gone:        over,
+		daemonsOnly: lingering,
+		stuck:       ending,
 	},
 	draining: { // has no time limit of its own, because a second SIGTERM could abort the shutdown of a worker
 		sigterm:     draining,
@@ -57,7 +71,7 @@ var transitions = map[state]map[event]state{
 		stuck:       ending,
 		drained:     lingering,
 	},
-	lingering: { // outlasts MaxHold, because the remaining processes might still write the command's output
+	lingering: { // outlasts MaxHold, because the remaining processes might still clean up
 		sigterm: draining,
 		lost:    ending,
 		timeUp:  ending,

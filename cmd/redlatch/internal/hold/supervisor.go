@@ -3,12 +3,12 @@
 package hold
 
 import (
+	"cmp"
 	"context"
 	"syscall"
 	"time"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/job"
-	"github.com/redlatch/redlatch/internal/display"
 )
 
 // A supervisor accompanies the job of a [run] until the lock can be released.
@@ -21,13 +21,16 @@ type supervisor struct {
 	timer  <-chan time.Time // for the event timeUp
 	poll   <-chan time.Time // when to search; nil in the states running and settling
 	polls  backoff
-	probe  <-chan time.Time // when to call warn; nil after the warning
+	probe  <-chan time.Time // when to call inspect
 	probes backoff
+	warned bool // the user knows that redlatch cannot kill a process
 
-	signalled bool   // the command has received a signal, so its exit may have left work undone
-	cutShort  bool   // redlatch has ended the command itself
-	leftover  string // a process that has outlived the command, and that redlatch has ended
-	daemon    string // a process that outlives the lock
+	signalled  bool      // the command has received a signal, so its exit may have left work undone
+	cutShort   bool      // redlatch has ended the command itself
+	keeper     string    // a process that keeps the lock in the states settling and outliving
+	announceAt time.Time // when to tell the user about the keeper; zero afterwards
+	leftover   string    // a process that has outlived the command, and that redlatch has ended
+	daemon     string    // a process that outlives the lock
 }
 
 // supervise returns when all processes of the job have ended, except for daemons of other users.
@@ -40,7 +43,7 @@ func (s *supervisor) supervise() {
 		s.watchdog.Watch(s.job)
 		for _, e := range s.await() {
 			if next, found := transitions[s.state][e]; found {
-				s.enter(next)
+				s.enter(next, e)
 				break
 			}
 		}
@@ -51,13 +54,7 @@ func (s *supervisor) supervise() {
 func (s *supervisor) await() []event {
 	select {
 	case received := <-s.signals:
-		if s.state == running || s.state == settling || s.state == lingering {
-			s.stopped = true
-		}
-		if received == syscall.SIGTERM {
-			return []event{sigterm}
-		}
-		s.forward(received)
+		return s.receive(received)
 	case key := <-s.job.CtrlC():
 		s.job.PassOn(key)
 	case <-s.exit:
@@ -73,7 +70,7 @@ func (s *supervisor) await() []event {
 	case <-s.extended:
 		s.watchdog.SetDeadline(s.watchdogDeadline())
 	case <-s.probe:
-		s.warn()
+		s.inspect()
 	}
 	return nil
 }
@@ -85,10 +82,15 @@ func (s *supervisor) recordExit() []event {
 	if s.job.MissedSignal() != 0 {
 		s.signalled, s.stopped = true, true
 	}
-	if s.Once > 0 && s.job.Status().ExitStatus() == 0 {
-		return []event{claimed, exited}
+	if !s.finished || s.signalled {
+		return []event{exited}
 	}
-	return []event{exited}
+	s.keeper = s.job.Finish().Keeper
+	s.announceAt = time.Now().Add(s.Grace)
+	if s.Once > 0 && s.job.Status().ExitStatus() == 0 {
+		return []event{claimed, completed, exited}
+	}
+	return []event{completed, exited}
 }
 
 // ifAwaited returns the channel of an event, or nil if the event has no effect. A closed channel is always ready.
@@ -99,8 +101,8 @@ func (s *supervisor) ifAwaited(e event, occurred <-chan struct{}) <-chan struct{
 	return occurred
 }
 
-// enter begins a state.
-func (s *supervisor) enter(next state) {
+// enter begins a state after the given event.
+func (s *supervisor) enter(next state, cause event) {
 	s.state, s.timer = next, nil
 	s.poll, s.polls = time.After(0), backoff{time.Millisecond, longestPoll}
 	switch next {
@@ -109,14 +111,14 @@ func (s *supervisor) enter(next state) {
 	case draining:
 		s.job.Terminate()
 	case lingering:
+		s.job.BeginStop()
 		s.timer = time.After(s.Grace)
 	case ending:
 		s.end()
+		s.cutOff = s.leftover != "" && (cause == lost || cause == overdue)
 	case killing:
 		s.job.KillKnown()
-		if s.probe != nil { // the warning explains why a process survives
-			s.probe = time.After(KillMargin)
-		}
+		s.probe = time.After(KillMargin) // the warning explains why a process survives
 	}
 }
 
@@ -126,11 +128,12 @@ const signalLag = 100 * time.Millisecond
 
 // end implements the beginning of the state ending.
 func (s *supervisor) end() {
+	s.job.BeginStop()
 	s.cutShort = !s.job.Reap() // before the SIGKILL, whose victims Leftover must still find
 	kill := s.scheduleKill()
 	s.timer = time.After(time.Until(kill))
 	if !s.cutShort {
-		s.leftover = s.job.Leftover()
+		s.leftover = cmp.Or(s.job.Leftover(), s.keeper)
 	}
 	if time.Now().Before(kill) {
 		s.job.Terminate()
@@ -144,6 +147,25 @@ func (s *supervisor) scheduleKill() time.Time {
 	kill := s.killAt()
 	time.AfterFunc(time.Until(kill), s.job.KillKnown)
 	return kill
+}
+
+// receive handles a signal for redlatch, and returns the resulting events.
+func (s *supervisor) receive(received syscall.Signal) []event {
+	if s.state == running || s.state == settling || s.state == outliving || s.state == lingering {
+		s.stopped = true
+	}
+	if received == syscall.SIGHUP && !s.job.HasTerminal() { // a daemon's signal to reload, which would kill its workers
+		s.job.Reload()
+		return nil
+	}
+	if s.keeper != "" {
+		s.lateSignal = received
+	}
+	if received == syscall.SIGTERM {
+		return []event{sigterm}
+	}
+	s.forward(received)
+	return []event{stopSignal}
 }
 
 // forward passes a signal other than SIGTERM on to the job.
@@ -165,66 +187,4 @@ func (s *supervisor) forward(received syscall.Signal) {
 // watchdog may have ended the command, so the lock's context must check the clock.
 func (s *supervisor) exitedInTime() bool {
 	return s.job.Status().Exited() && s.lock.Context().Err() == nil && !s.pastMaxHold()
-}
-
-// search looks for the remaining processes, schedules the next search, and returns the events that it has found.
-func (s *supervisor) search() (events []event) {
-	start := time.Now()
-	if s.state == killing {
-		s.job.Kill()
-	}
-	survey := s.job.Poll()
-	// If processor time is scarce, the system makes a busy process wait longer than an idle one, even at the deadline.
-	rest := min(3*time.Since(start), longestRest)
-	s.poll = time.After(max(s.polls.next(), rest))
-
-	s.daemon = survey.Daemon
-	if survey.Gone {
-		events = append(events, gone)
-	}
-	if survey.Daemon != "" && s.finished && !s.signalled {
-		events = append(events, daemonsOnly)
-	}
-	if survey.Stuck {
-		events = append(events, stuck)
-	}
-	if survey.Drained {
-		events = append(events, drained)
-	}
-	return events
-}
-
-// The pause between two searches grows to longestPoll. After a slow search, it can last up to longestRest.
-const (
-	longestPoll = 50 * time.Millisecond
-	longestRest = 2 * time.Second
-)
-
-// A command can switch to another user at any time, as sudo does when it starts. Redlatch therefore checks repeatedly
-// that it still has permission to kill all processes of the command. The pauses between these checks grow from
-// firstPause to longestPause.
-const (
-	firstPause   = 10 * time.Millisecond
-	longestPause = 10 * time.Second
-)
-
-// warn writes a warning if redlatch has no permission to kill a process of the job. Otherwise, it schedules the next check.
-func (s *supervisor) warn() {
-	name := s.job.Protected()
-	if name == "" {
-		s.probe = time.After(s.probes.next())
-		return
-	}
-	s.probe = nil
-	s.printf("no permission to kill %s, which runs as another user: it may continue after the lock is lost; use sudo redlatch run", display.Text(name))
-}
-
-// A backoff is a series of pauses, each twice as long as the last one, up to a limit.
-type backoff struct{ pause, limit time.Duration }
-
-// next returns the next pause.
-func (b *backoff) next() time.Duration {
-	pause := b.pause
-	b.pause = min(2*b.pause, b.limit)
-	return pause
 }

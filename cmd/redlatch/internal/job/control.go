@@ -271,6 +271,6 @@ func (c *control) takeTerminal() {
 
 func (c *control) signalProgram(s syscall.Signal) {
 	if c.program != 0 {
-		group{id: c.program}.signal(s)
+		groupID{id: c.program}.signal(s)
 	}
 }

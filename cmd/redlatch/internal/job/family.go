@@ -13,21 +13,32 @@ import (
 )
 
 // A family describes the processes of a job, so that both the job's parent and the watchdog can find them. On Linux, they
-// are the program and all its descendants that have not left the session. On other systems, they are the program's
-// process group. The zero value has no processes. A family is not safe for concurrent use.
+// are the program and its descendants, except for daemons. On other systems, they are the program's process group. The zero
+// value has no processes. A family is not safe for concurrent use.
+//
+// Both a daemon and a step below su -c have a session of their own, but the step has a parent in the job that waits for it.
+// A signal can end that parent first. So once the job is stopping, an orphan in another session counts as a step, unless
+// it was already a daemon of the finished program.
 type family struct {
 	group       int // the program's process group, or 0 before the program's start and after the group's end
 	session     int
 	parentGroup int // the process group of the job's parent, which never belongs to the job
 	mark        int // inherited by each process: see startMarked
 
-	older map[int]bool      // the result of sessionIDs before the program's start; nil in the watchdog
-	seen  map[identity]bool // the processes that the last search has found
+	finished bool // see Job.Finish
+	stopping bool // see Job.BeginStop
+
+	older   map[int]bool      // the IDs of the session's processes and groups before the program's start; nil in the watchdog
+	foreign map[int]bool      // the sessions that are older than the job, or belong to daemons; nil in the watchdog
+	seen    map[identity]bool // the processes that the last search has found
 }
+
+// A groupID names a process group. The session shows whether the system has reused the ID.
+type groupID struct{ id, session int }
 
 // A group is a process group of a family.
 type group struct {
-	id        int
+	groupID
 	processes []process // those that have not exited
 
 	// supervised means that the group's parent is another process of the family. A parent that gives its child a group
@@ -42,9 +53,9 @@ type group struct {
 // ownMark returns the mark of this process's job. It is high enough to limit nothing, and fits into 32 bits.
 var ownMark = sync.OnceValue(func() int { return 1<<30 + rand.N(1<<30) })
 
-// ownFamily returns the family of this process's job.
-func ownFamily(programGroup int) family {
-	return family{group: programGroup, session: ownSession(), parentGroup: ownGroup(), mark: ownMark()}
+// ownFamily returns the family of this process's job, before the program's start.
+func ownFamily() family {
+	return family{session: ownSession(), parentGroup: ownGroup(), mark: ownMark()}
 }
 
 func ownSession() int {
@@ -62,15 +73,15 @@ func (f *family) programGroup() []group {
 		f.group = 0
 		return nil
 	}
-	return []group{{id: f.group}}
+	return []group{{groupID: groupID{f.group, f.session}}}
 }
 
 // signalKnown sends a signal to groups that an earlier search has found. It skips an ID that the system has since reused in
 // another session.
-func (f *family) signalKnown(known []int, s syscall.Signal) {
-	for _, id := range known {
-		if session, err := unix.Getsid(id); err != nil || session == f.session { // a group can outlive its leader
-			group{id: id}.signal(s)
+func signalKnown(known []groupID, s syscall.Signal) {
+	for _, g := range known {
+		if session, err := unix.Getsid(g.id); err != nil || session == g.session { // a group can outlive its leader
+			g.signal(s)
 		}
 	}
 }
@@ -78,8 +89,8 @@ func (f *family) signalKnown(known []int, s syscall.Signal) {
 // kill sends SIGKILL to all processes, and does not wait for their end. It begins with the known groups, because a search
 // can take seconds if processor time is scarce. It then searches until it finds no new group, because a process can create
 // one between the search and the signal.
-func (f *family) kill(known []int) {
-	f.signalKnown(known, syscall.SIGKILL)
+func (f *family) kill(known []groupID) {
+	signalKnown(known, syscall.SIGKILL)
 	killed := make(map[int]bool)
 	for again := true; again; {
 		again = false
@@ -91,7 +102,7 @@ func (f *family) kill(known []int) {
 	}
 }
 
-func (g group) signal(s syscall.Signal) { syscall.Kill(-g.id, s) }
+func (g groupID) signal(s syscall.Signal) { syscall.Kill(-g.id, s) }
 
 // invisible reports whether the system does not show the processes of g.
 func (g group) invisible() bool { return len(g.processes) == 0 }

@@ -7,8 +7,8 @@ import "os/exec"
 // startMarked starts cmd without a mark, because this system has no way to search for one.
 func startMarked(cmd *exec.Cmd) error { return cmd.Start() }
 
-// sessionIDs returns nil, because this system has no way to search for processes.
-func sessionIDs() map[int]bool { return nil }
+// recordOlder does nothing, because this system has no way to search for processes.
+func (f *family) recordOlder() {}
 
 // processIDs returns nil, for the same reason.
 func processIDs() []int { return nil }

@@ -25,13 +25,15 @@ type Job struct {
 	closing chan struct{} // closed by Close
 	done    chan struct{} // closed when follow has returned
 
+	forProgram chan os.Signal // the signals that go only to the program's own process; not read after its end
+
 	// These fields are valid after ended is closed.
 	status       syscall.WaitStatus // the exit status of the program
 	fromTerminal syscall.Signal     // the result of control.terminalSignal
 
 	family family
-	known  atomic.Pointer[[]int] // the result of Groups
-	front  int                   // the group of the job that was last seen in the foreground, or 0
+	known  atomic.Pointer[[]groupID] // the result of knownGroups
+	front  int                       // the group of the job that was last seen in the foreground, or 0
 	sent   signals
 }
 
@@ -42,6 +44,7 @@ type Job struct {
 // Ctrl-Z stops both the program and this process. When this process resumes, so does the program, unless ctx is done.
 func Start(ctx context.Context, cmd *exec.Cmd, witness WitnessConfig) (*Job, error) {
 	j := &Job{ended: make(chan struct{}), closing: make(chan struct{}), done: make(chan struct{})}
+	j.forProgram = make(chan os.Signal, 8)
 	j.sent.forwarded = make(map[syscall.Signal]bool)
 	started := make(chan error)
 	go func() {
@@ -51,18 +54,18 @@ func Start(ctx context.Context, cmd *exec.Cmd, witness WitnessConfig) (*Job, err
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 
-		children, forProgram := make(chan os.Signal, 1), make(chan os.Signal, 8)
+		children := make(chan os.Signal, 1)
 		signal.Notify(children, syscall.SIGCHLD)
 		defer signal.Stop(children)
-		signal.Notify(forProgram, syscall.SIGUSR1, syscall.SIGUSR2)
-		defer signal.Stop(forProgram)
+		signal.Notify(j.forProgram, syscall.SIGUSR1, syscall.SIGUSR2)
+		defer signal.Stop(j.forProgram)
 		j.control = newControl(witness)
 		defer j.control.close()
 
 		err := j.start(cmd)
 		started <- err
 		if err == nil {
-			j.follow(ctx, children, forProgram)
+			j.follow(ctx, children, j.forProgram)
 		}
 	}()
 	if err := <-started; err != nil {
@@ -75,14 +78,14 @@ func Start(ctx context.Context, cmd *exec.Cmd, witness WitnessConfig) (*Job, err
 func (j *Job) start(cmd *exec.Cmd) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	endWithParent(cmd.SysProcAttr)
-	older := sessionIDs()
+	j.family = ownFamily()
+	j.family.recordOlder()
 	if err := j.control.start(cmd); err != nil {
 		return err
 	}
 	j.group = cmd.Process.Pid
-	j.family = ownFamily(j.group)
-	j.family.older = older
-	j.known.Store(&[]int{j.group})
+	j.family.group = j.group
+	j.known.Store(&[]groupID{{j.group, j.family.session}})
 	cmd.Process.Release() // cmd.Wait is never called, because j.collect collects the exit status
 	return nil
 }
@@ -150,6 +153,20 @@ func (j *Job) HasEnded() bool {
 // ended.
 func (j *Job) Status() syscall.WaitStatus { return j.status }
 
+// Finish declares that the program has exited by itself, without a signal. From now on, the searches let its daemons go: a
+// later signal spares them. Finish returns the result of the first such search.
+func (j *Job) Finish() Survey {
+	j.family.finished = true
+	return j.Poll()
+}
+
+// BeginStop declares that the job is to end before it has finished. From now on, its orphans in other sessions belong to
+// it: see [family]. Signal and Terminate call BeginStop.
+func (j *Job) BeginStop() { j.family.stopping = true }
+
+// HasTerminal reports whether this process had a terminal when the program started.
+func (j *Job) HasTerminal() bool { return j.control.terminal != nil }
+
 // Protected returns the name of a process of the job that the caller is not permitted to kill, because that process
 // runs as another user. It returns "" if there is none. On systems other than Linux, it examines only the program, and
 // its group as a whole.
@@ -159,7 +176,7 @@ func (j *Job) Protected() string { return protected(j.group) }
 // Call Close after the program has ended. Close ends no process of the job. It sends a missed signal to active
 // peers, so that none of them acquires the lock first.
 func (j *Job) Close() {
-	j.known.Store(new([]int))
+	j.known.Store(new([]groupID))
 	close(j.closing)
 	<-j.done
 	if j.front != 0 {

@@ -15,6 +15,7 @@ type process struct {
 	identity
 	name          string
 	parent, group int
+	session       int
 	stopped       bool
 	traced        bool // a tracer has stopped the process, maybe only for a moment
 	deaf          bool // the process ignores SIGINT

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -32,21 +33,28 @@ func processIDs() (ids []int) {
 	return ids
 }
 
-// processesIn returns those of the listed processes that are in a session.
-func processesIn(session int, listed []int) []process {
-	return readProcesses(listed, unix.Getsid, session)
+// bySession sorts the listed processes by their sessions. The system call is much cheaper than reading a file.
+func bySession(listed []int) map[int][]int {
+	sessions := make(map[int][]int)
+	for _, pid := range listed {
+		if session, err := unix.Getsid(pid); err == nil {
+			sessions[session] = append(sessions[session], pid)
+		}
+	}
+	return sessions
 }
 
 // processesOf returns the visible processes of a group.
-func processesOf(group int) []process { return readProcesses(processIDs(), unix.Getpgid, group) }
+func processesOf(group int) []process {
+	return readProcesses(slices.DeleteFunc(processIDs(), func(pid int) bool {
+		its, err := unix.Getpgid(pid)
+		return err != nil || its != group
+	}))
+}
 
-// readProcesses returns those of the listed processes for which a system call returns the wanted value. The call is much
-// cheaper than reading a file.
-func readProcesses(listed []int, call func(pid int) (int, error), want int) (all []process) {
+// readProcesses returns those of the listed processes that still exist.
+func readProcesses(listed []int) (all []process) {
 	for _, pid := range listed {
-		if got, err := call(pid); err != nil || got != want {
-			continue
-		}
 		if p, found := readProcess(pid); found {
 			all = append(all, p)
 		}
@@ -59,6 +67,7 @@ const (
 	stateField   = 0
 	parentField  = 1
 	groupField   = 2
+	sessionField = 3
 	threadsField = 17
 	startField   = 19
 	blockedField = 29
@@ -82,6 +91,7 @@ func readProcess(pid int) (p process, found bool) {
 	p.name = string(stat[begin+1 : end])
 	p.parent, _ = strconv.Atoi(fields[parentField])
 	p.group, _ = strconv.Atoi(fields[groupField])
+	p.session, _ = strconv.Atoi(fields[sessionField])
 	p.stopped = fields[stateField] == "T"
 	p.traced = fields[stateField] == "t"
 	blocked, _ := strconv.ParseUint(fields[blockedField], 10, 64)
@@ -105,6 +115,15 @@ func hasPrivateSignals(pid int) bool {
 	}
 	arguments, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	return sigintOption.Match(arguments)
+}
+
+// isWatchdog reports whether p is the watchdog of any job. For its first moments, such a process is named after /proc/self/exe.
+func isWatchdog(p process) bool {
+	if p.pid != p.session || p.name != WatchdogName && p.name != "exe" {
+		return false
+	}
+	arguments, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", p.pid))
+	return string(arguments) == WatchdogName+"\x00"+WatchdogName+"\x00"
 }
 
 // sigintOption matches the option of timeout(1) that selects SIGINT. A zero byte ends each argument.

@@ -24,6 +24,7 @@ type signals struct {
 
 // Signal sends a signal to the processes of the job, once. For SIGTERM, use Terminate.
 func (j *Job) Signal(s syscall.Signal) {
+	j.BeginStop()
 	j.sent.forwarded[s] = true
 	late := j.HasEnded()
 	fromTerminal := s == syscall.SIGHUP && j.awaitHangUp()
@@ -43,8 +44,17 @@ func (j *Job) Signal(s syscall.Signal) {
 	}
 }
 
+// Reload sends SIGHUP to the program's own process, unless the program has ended.
+func (j *Job) Reload() {
+	select {
+	case j.forProgram <- syscall.SIGHUP:
+	default: // the program has ended, or is about to receive enough signals
+	}
+}
+
 // Terminate sends SIGTERM to the processes of the job, once. Afterwards, call Poll regularly.
 func (j *Job) Terminate() {
+	j.BeginStop()
 	// The list precedes the signal, to spare a process that a trap starts. The search follows the signal, because a search
 	// can take seconds if processor time is scarce.
 	listed := processIDs()
@@ -96,11 +106,11 @@ func (j *Job) passOnInterrupt(groups []group) {
 }
 
 // Resume continues the stopped processes in the known groups. A stopped process does not react to SIGTERM.
-func (j *Job) Resume() { j.family.signalKnown(j.Groups(), syscall.SIGCONT) }
+func (j *Job) Resume() { signalKnown(j.knownGroups(), syscall.SIGCONT) }
 
 // KillKnown sends SIGKILL to the known groups. It does not search, so it is fast even if processor time is scarce. It is
 // safe for concurrent use, and does nothing after Close.
-func (j *Job) KillKnown() { j.family.signalKnown(j.Groups(), syscall.SIGKILL) }
+func (j *Job) KillKnown() { signalKnown(j.knownGroups(), syscall.SIGKILL) }
 
 // Kill sends SIGKILL to all processes, and does not wait for their end.
-func (j *Job) Kill() { j.family.kill(j.Groups()) }
+func (j *Job) Kill() { j.family.kill(j.knownGroups()) }

@@ -13,8 +13,9 @@ type Survey struct {
 	Stuck   bool // all processes are stopped, or ignore the SIGINT that should have ended them
 	Drained bool // the processes that ran at the last SIGTERM have ended, or are stopped
 
-	// Daemon names a process if all processes belong to other users, and none is in the program's group.
-	Daemon string
+	// Daemon names a process if all processes belong to other users, and none is in the program's group. Otherwise, Keeper
+	// names one, unless all have ended.
+	Daemon, Keeper string
 }
 
 // Poll searches for the processes of the job. It also sends the signals that a group has missed: see [signals].
@@ -33,9 +34,14 @@ func (j *Job) Poll() Survey {
 		Stuck:   !slices.ContainsFunc(groups, j.mightEnd),
 		Drained: !slices.ContainsFunc(groups, j.drains),
 	}
-	hasProgramGroup := slices.ContainsFunc(groups, func(g group) bool { return g.id == j.group })
-	if nameOfKillable(groups) == "" && !hasProgramGroup {
-		survey.Daemon = groups[0].processes[0].String() // only the program's group can be invisible
+	program := slices.IndexFunc(groups, func(g group) bool { return g.id == j.group })
+	switch killable := nameOfKillable(groups); {
+	case killable != "":
+		survey.Keeper = killable
+	case program >= 0:
+		survey.Keeper = groups[program].processes[0].String() // an invisible group counts as killable
+	default:
+		survey.Daemon = groups[0].processes[0].String()
 	}
 	return survey
 }
@@ -44,17 +50,17 @@ func (j *Job) Poll() Survey {
 // ended since the last call of Reap or Poll counts too.
 func (j *Job) Leftover() string { return nameOfKillable(j.search(processIDs())) }
 
-// Groups returns the known process groups: those that Poll or Terminate has found last, or else the program's group.
-func (j *Job) Groups() []int { return *j.known.Load() }
+// knownGroups returns the process groups that the last search has found, or else the program's group.
+func (j *Job) knownGroups() []groupID { return *j.known.Load() }
 
 // search returns the groups of the job among the given processes. It records them as the known groups, and notes which of
 // them is in the foreground.
 func (j *Job) search(listed []int) []group {
 	groups := j.family.groupsAmong(listed)
 	front := j.control.terminal.group()
-	var known []int
+	var known []groupID
 	for _, g := range groups {
-		known = append(known, g.id)
+		known = append(known, g.groupID)
 		if g.id == front {
 			j.front = front
 		}

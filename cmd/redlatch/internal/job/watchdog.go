@@ -9,11 +9,15 @@ import (
 	"math"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
 )
+
+// WatchdogName must be the name and the only argument of a watchdog's process, so that an outer job spares it.
+const WatchdogName = "watchdog"
 
 // A Watchdog is a separate process that kills the processes of a job when the watchdog's parent exits or a deadline
 // passes. The job therefore ends even if the parent is killed or stopped.
@@ -23,7 +27,7 @@ type Watchdog struct {
 	mu       sync.Mutex
 	in       io.WriteCloser // guarded by mu
 	family   family         // the processes to kill; guarded by mu
-	known    []int          // the groups to kill first; guarded by mu
+	known    []groupID      // the groups to kill first; guarded by mu
 	deadline time.Time      // when to kill them; zero: no deadline; guarded by mu
 	order    string         // the last line that was sent; guarded by mu
 }
@@ -39,7 +43,7 @@ func NewWatchdog(cmd *exec.Cmd) (*Watchdog, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	return &Watchdog{cmd: cmd, in: in, family: ownFamily(0)}, nil
+	return &Watchdog{cmd: cmd, in: in, family: ownFamily()}, nil
 }
 
 // WaitFor prepares the command of a witness, which must give the terminal back if this process is killed. The witness
@@ -53,7 +57,11 @@ func (w *Watchdog) WaitFor(witness *exec.Cmd) *exec.Cmd {
 
 // Watch tells the watchdog the process groups of a job.
 func (w *Watchdog) Watch(j *Job) {
-	w.update(func() { w.family.group, w.known = j.Group(), j.Groups() })
+	w.update(func() {
+		w.family.group = j.Group()
+		w.family.finished = j.family.finished
+		w.known = j.knownGroups()
+	})
 }
 
 // SetDeadline sets the time at which the watchdog kills the job. It replaces any previous deadline.
@@ -68,10 +76,10 @@ func (w *Watchdog) update(change func()) {
 	if !w.deadline.IsZero() {
 		until = w.deadline.UnixNano() // send wall-clock time, which is the same in both processes
 	}
-	// New fields go to the end, because without /proc, the watchdog can come from a newer release.
-	order := fmt.Sprint(w.family.group, until, w.family.session, w.family.parentGroup, w.family.mark)
-	for _, id := range w.known {
-		order += fmt.Sprint(" ", id)
+	// The first five fields must stay, because without /proc, the watchdog can come from a newer release.
+	order := fmt.Sprint(w.family.group, until, w.family.session, w.family.parentGroup, w.family.mark, w.family.finished)
+	for _, g := range w.known {
+		order += fmt.Sprintf(" %d %d", g.id, g.session)
 	}
 	if order != w.order {
 		w.order = order
@@ -98,37 +106,50 @@ func Watch(in io.Reader) {
 			orders <- lines.Text()
 		}
 	}()
-	var f family
-	var known []int
+	f := family{stopping: true}
+	var known []groupID
+	var until int64
 	var end <-chan time.Time
 	for {
 		select {
 		case order, more := <-orders:
 			if !more {
-				f.kill(known)
+				f.killWithoutParent(known, time.Unix(0, until))
 				return
 			}
-			var until int64
 			fields := strings.NewReader(order)
-			fmt.Fscan(fields, &f.group, &until, &f.session, &f.parentGroup, &f.mark)
-			known = scanNumbers(fields)
+			fmt.Fscan(fields, &f.group, &until, &f.session, &f.parentGroup, &f.mark, &f.finished)
+			known = scanGroups(fields)
 			end = nil
 			if until != 0 {
 				end = time.After(time.Until(time.Unix(0, until)))
 			}
 		case <-end:
-			f.kill(known)
+			f.killWithoutParent(known, time.Unix(0, until))
 		}
 	}
 }
 
-// scanNumbers returns the remaining numbers of an order.
-func scanNumbers(fields io.Reader) (numbers []int) {
+// killWithoutParent is like kill for a process that adopts no orphans. A step below su -c has no mark, so only its living
+// parent shows that it is a member. The search therefore precedes the first SIGKILL. It can be slow, so the known groups are
+// stopped at the deadline. An earlier stop could meet the exit of the job's parent, and the system would then hang them up.
+func (f *family) killWithoutParent(known []groupID, deadline time.Time) {
+	stop := time.AfterFunc(time.Until(deadline), func() { signalKnown(known, syscall.SIGSTOP) })
+	defer stop.Stop()
+	all := slices.Clone(known)
+	for _, g := range f.groups() {
+		all = append(all, g.groupID)
+	}
+	f.kill(all)
+}
+
+// scanGroups returns the groups at the end of an order.
+func scanGroups(fields io.Reader) (groups []groupID) {
 	for {
-		var n int
-		if _, err := fmt.Fscan(fields, &n); err != nil {
-			return numbers
+		var g groupID
+		if _, err := fmt.Fscan(fields, &g.id, &g.session); err != nil {
+			return groups
 		}
-		numbers = append(numbers, n)
+		groups = append(groups, g)
 	}
 }

@@ -25,6 +25,9 @@ const (
 	causeCRLF = "the script has Windows line endings (CRLF): save it with LF line endings"
 )
 
+// IsScript reports whether a file begins with a "#!" line.
+func IsScript(path string) bool { return readHead(path).hasShebang() }
+
 func readHead(path string) head {
 	if !isFile(path) { // a pipe could block
 		return head{}
