@@ -84,6 +84,9 @@ Otherwise it is 0, or 74 if the output could not be written.`,
 				return err
 			}
 			defer configuration.Close()
+			if configuration.MovesNothing() {
+				return usageErrorf("--previous names the same servers as %s: name the servers before the whole move", c.source("redis"))
+			}
 			if timeout := seconds(configuration.NodeTimeout()); timeout > expiry {
 				return usageErrorf("--node-timeout %v is longer than --expiry %v: use --node-timeout %v", &timeout, &expiry, &expiry)
 			}

@@ -18,10 +18,14 @@ held on the previous servers, but would not exclude a client of the new ones.
 It also tells how long to wait. Permits and readers count too. Another error
 names the clients whose list of servers might conflict with --redis.
 
-Each string key with an expiry counts as a lock, so name only your locks. A key
-without an expiry causes a note. With --previous, check needs a NAME, and the
-permission +scan for a NAME that ends in *. It fails if it cannot read the locks
-on a majority of each list.
+Each named string key with an expiry counts as a lock, so name only your locks.
+A key without an expiry causes a note. Check also judges every lock of redlatch
+in the database, whatever its name or its service, so that a typo hides none. If
+the user may not scan all keys, the report has a warning instead.
+
+With --previous, check needs a NAME, and the permission +scan for a NAME that
+ends in *. It rejects two equal lists, and fails if it cannot read the locks on
+a majority of each list.
 
 The password, the certificates and the node timeout apply to both lists. A
 server in both lists uses its settings in --redis, but needs its database,

@@ -42,6 +42,10 @@ func newList() *cobra.Command {
 		Long: `List shows the locks whose names begin with PREFIX, or all locks. PREFIX can
 also be a pattern with *, ? or [a-z]. List changes no lock.
 
+Without PREFIX, list names only keys whose values it recognizes as those of
+redlatch or redsync, because the name of a session can be a secret. It tells on
+stderr how many keys it has left out. The pattern '*' lists all string keys.
+
 The table has these columns:
 
     HELD       for how long the holder has held the lock; only for redlatch run
@@ -114,6 +118,11 @@ func (f *listFlags) run(cmd *cobra.Command, prefix string) error {
 		fmt.Fprintf(errOut, "redlatch: warning: the list comes from the other servers: %s\n", configuration.ErrorTexts(listing.Errors))
 	}
 	rows := listing.Rows
+	if prefix == "" { // the name of other data, such as a session, can be a secret
+		rows = slices.DeleteFunc(rows, func(r status.Row) bool { return !r.Recognized })
+	}
+	leftOut := len(listing.Rows) - len(rows)
+	defer reportLeftOut(errOut, leftOut)
 	if !f.values {
 		for i := range rows {
 			rows[i].Redact()
@@ -123,6 +132,8 @@ func (f *listFlags) run(cmd *cobra.Command, prefix string) error {
 	switch {
 	case f.json:
 		return status.WriteJSON(out, rows)
+	case len(rows) == 0 && leftOut > 0:
+		return nil
 	case len(rows) == 0 && prefix == "":
 		fmt.Fprintln(errOut, "No lock is held.")
 		return nil
@@ -137,6 +148,17 @@ func (f *listFlags) run(cmd *cobra.Command, prefix string) error {
 		fmt.Fprintln(errOut, "A key with an unknown holder is a lock without an owner, a lock of another program, or other data. --values or redlatch status NAME shows its value.")
 	}
 	return nil
+}
+
+// reportLeftOut tells how many keys a list without a prefix has left out, if any.
+func reportLeftOut(errOut io.Writer, n int) {
+	const advice = "To list such keys, pass their prefix, or '*'."
+	switch {
+	case n == 1:
+		fmt.Fprintln(errOut, "Left out 1 key that might not be a lock.", advice)
+	case n > 1:
+		fmt.Fprintln(errOut, "Left out", n, "keys that might not be locks.", advice)
+	}
 }
 
 // progressInterval is the time between two updates of the progress of redlatch list.

@@ -67,7 +67,7 @@ A key with an unknown holder .+
 	wantMatch(t, outputOf(t, 0, "list", "--values", "app:s"), "NAME.+\napp:session .+ value private\n")
 	wantMatch(t, outputOf(t, 0, "list", "none"), "No held lock matches \"none\".\n")
 	for column, first := range map[string]string{"name": "app:done ", "held": "app:report ", "waiting": "app:leader "} {
-		if got := outputOf(t, 0, "list", "--sort", column); !strings.Contains(got, "HOLDER\n"+first) || !strings.Contains(got, "\nother ") {
+		if got := outputOf(t, 0, "list", "--sort", column, "*"); !strings.Contains(got, "HOLDER\n"+first) || !strings.Contains(got, "\nother ") {
 			t.Errorf("--sort %s: got\n%s\nwant all locks, and %sfirst", column, got, first)
 		}
 	}
@@ -84,13 +84,39 @@ func TestListJSON(t *testing.T) {
 	wantMatch(t, outputOf(t, 0, "list", "--json", "bad"), `{"name":"bad<.+","name_base64":"YmFkPP8=",.+`+"\n")
 }
 
+// The name of a session is a secret, so a list without a prefix names only locks.
+func TestListWithoutAPrefix(t *testing.T) {
+	a, b, c := useServer(t), miniredis.RunT(t), miniredis.RunT(t)
+	setLock(a, "session:Secret1", "data")
+	wantMatch(t, outputOf(t, 0, "list"), "Left out 1 key that might not be a lock. To list such keys, pass their prefix, or '*'.\n")
+
+	values := owner.NewSource("web")
+	setLock(a, "session:Secret2", valueOf("web/7"))
+	setLock(a, "held", values.Next())
+	setLock(a, "retained", values.Retained())
+	setLock(a, "theirs", "ABCDEFGHIJKLMNOPQRSTUQ==")
+	setReaders(a, "web/8")
+	const leftOut = "Left out 2 keys .+\n"
+	wantMatch(t, outputOf(t, 0, "list"), "NAME.+\nheld .+\njob .+\nretained .+\ntheirs .+\nA key with an unknown holder .+\n"+leftOut)
+	var out, errOut bytes.Buffer
+	execute(t.Context(), []string{"list", "--json", "--values"}, &out, &errOut)
+	wantMatch(t, out.String(), strings.Repeat(`{"name":.+}`+"\n", 4))
+	wantMatch(t, errOut.String(), leftOut)
+
+	c.SetError("ERR away") // now no key has a majority
+	got := outputOf(t, 0, "list", "--redis", a.Addr()+","+b.Addr()+","+c.Addr())
+	if strings.Contains(got, "Secret") || !strings.Contains(got, "\nheld ") {
+		t.Errorf("got\n%s\nwant the undecided locks, and no session", got)
+	}
+}
+
 // One in 64 secret tokens ends like the value of a lock.
 func TestListHidesData(t *testing.T) {
 	server := useServer(t)
 	setLock(server, "token", valueOf("SecretSecretSecret1"))
 	setLock(server, "cache", "Secret text that is long enough=/retained")
 	server.Set("forever", valueOf("Secret"))
-	if got := outputOf(t, 0, "list") + outputOf(t, 0, "list", "--json"); strings.Contains(got, "Secret") || strings.Count(got, "unknown\n") != 3 {
+	if got := outputOf(t, 0, "list", "*") + outputOf(t, 0, "list", "--json", "*"); strings.Contains(got, "Secret") || strings.Count(got, "unknown\n") != 3 {
 		t.Errorf("got\n%s\nwant three unknown holders", got)
 	}
 }
@@ -102,9 +128,9 @@ func TestListHidesUnusualOwners(t *testing.T) {
 		"totp:Secret/42/ABCDEFGHIJKLMNOPQRSTUVWXYZ",
 	} {
 		setLock(useServer(t), "key", value)
-		wantMatch(t, outputOf(t, 0, "list"), "NAME.+\nkey .+ unknown\nA key with an unknown holder .+ --values or redlatch status NAME .+\n")
+		wantMatch(t, outputOf(t, 0, "list", "k"), "NAME.+\nkey .+ unknown\nA key with an unknown holder .+ --values or redlatch status NAME .+\n")
 		for args, shown := range map[string]bool{
-			"list": false, "list --json": false, "list --values": true, "list --values --json": true, "status key": true, "status --json key": true,
+			"list k": false, "list --json k": false, "list --values k": true, "list --values --json k": true, "status key": true, "status --json key": true,
 		} {
 			got := outputOf(t, 0, strings.Fields(args)...)
 			if strings.Contains(got, "Secret") != shown || strings.Contains(got, "ABCDEFGH") != shown {
@@ -131,9 +157,9 @@ c .+ 0  "x\njob" (.+...)
 // The name "api" can also be the start of a token of 20 bytes, so the rest of the value stays hidden.
 func TestListShowsOnlyTheStartOfAPossibleToken(t *testing.T) {
 	setLock(useServer(t), "job", valueOf("api"))
-	wantMatch(t, outputOf(t, 0, "list"), "NAME.+\njob .+ 0  api\n")
-	wantMatch(t, outputOf(t, 0, "list", "--json"), `{"name":"job","verdict":"held","holder":"api","retained":false,"left_ms":60000,"waiting":0}`+"\n")
-	wantMatch(t, outputOf(t, 0, "list", "--values"), "NAME.+\njob .+ 0  api (ABCDEFGH...)\n")
+	wantMatch(t, outputOf(t, 0, "list", "j"), "NAME.+\njob .+ 0  api\n")
+	wantMatch(t, outputOf(t, 0, "list", "--json", "j"), `{"name":"job","verdict":"held","holder":"api","retained":false,"left_ms":60000,"waiting":0}`+"\n")
+	wantMatch(t, outputOf(t, 0, "list", "--values", "j"), "NAME.+\njob .+ 0  api (ABCDEFGH...)\n")
 }
 
 func TestStatusShowsAgeAndHolder(t *testing.T) {
@@ -223,7 +249,7 @@ func TestStatusOfPermits(t *testing.T) {
 func TestNamesAndValuesStayOnOneLine(t *testing.T) {
 	const name, forged = "x\njob", "\njob: free\n"
 	for _, value := range []string{forged, valueOf(forged + "/1"), forged + valueOf("")[1:]} {
-		for _, args := range [][]string{{"status", name}, {"list", "--values"}, {"status", "x*"}, {"break", "--yes", "--now", name}} {
+		for _, args := range [][]string{{"status", name}, {"list", "--values", "x"}, {"status", "x*"}, {"break", "--yes", "--now", name}} {
 			server := useServer(t)
 			setLock(server, name, value)
 			server.ZAdd(name+":redlatch:{"+name+"}:queue", 1, " "+value)
@@ -238,7 +264,7 @@ func TestLongValuesAreCut(t *testing.T) {
 	t.Setenv("REDLATCH_NODE_TIMEOUT", "1m") // miniredis is slow with such values, especially on a busy machine
 	long := strings.Repeat("\x01", 100_000)
 	for _, value := range []string{long, valueOf(long)} {
-		for _, args := range []string{"status job", "status --json job", "list --values", "list --values --json", "break --yes --now job", "break --yes --now --json job"} {
+		for _, args := range []string{"status job", "status --json job", "list --values j", "list --values --json j", "break --yes --now job", "break --yes --now --json job"} {
 			server := useServer(t)
 			setLock(server, "job", value)
 			if !strings.HasPrefix(args, "break") { // a release would reserve the lock
@@ -261,7 +287,7 @@ func (fullDisk) Write([]byte) (int, error) { return 0, syscall.ENOSPC }
 
 func TestFailedOutputIsAnError(t *testing.T) {
 	useIncident(t)
-	for _, args := range []string{"status a", "status --json a", "status --watch a", "list", "list --json", "break --yes a", "check", "version", "--help", "completion bash"} {
+	for _, args := range []string{"status a", "status --json a", "status --watch a", "list a", "list --json a", "break --yes a", "check", "version", "--help", "completion bash"} {
 		var errOut bytes.Buffer
 		got := execute(t.Context(), strings.Fields(args), fullDisk{}, &errOut)
 		want := "redlatch: cannot write the output: " + syscall.ENOSPC.Error() + "\n"
@@ -278,7 +304,7 @@ func TestListWithoutQuorum(t *testing.T) {
 	a, b, c := useIncident(t), miniredis.RunT(t), miniredis.RunT(t)
 	t.Setenv("REDLATCH_REDIS", a.Addr()+","+b.Addr()+","+c.Addr())
 	setLock(b, "other", valueOf("web-2/9"))
-	wantMatch(t, outputOf(t, 0, "list"), "NAME.+\nother .+\n")
+	wantMatch(t, outputOf(t, 0, "list", "*"), "NAME.+\nother .+\n")
 	c.SetError("ERR away")
 	wantMatch(t, outputOf(t, 0, "list", "*r"), "redlatch: warning: .+"+c.Addr()+".+away\nNAME.+\napp:leader .+ no client has a majority\nother .+ web-2, .+\n")
 	b.SetError("ERR away")

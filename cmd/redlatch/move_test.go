@@ -15,6 +15,7 @@ import (
 	miniserver "github.com/alicebob/miniredis/v2/server"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/move"
+	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -228,7 +229,7 @@ func TestPreviousUsesTheSettingsOfTheServers(t *testing.T) {
 	s.servers['b'].RequireAuth("Secret2")
 	s.servers['b'].Select(2)
 	s.set("b", "job", "v", time.Hour)
-	t.Setenv("REDLATCH_REDIS", "redis://locks:Secret1@"+s.list("a"))
+	t.Setenv("REDLATCH_REDIS", "redis://locks:Secret1@"+s.list("a")+","+s.list("c"))
 	outputOf(t, 0, "check", "--previous", s.list("a"), "job")
 	s.wantParts(outputOf(t, 1, "check", "--previous", "redis://"+s.list("a")+"/2", "job"), "another database")
 	t.Setenv("REDLATCH_PASSWORD", "Secret2")
@@ -251,8 +252,30 @@ func TestPreviousRejectsBadInput(t *testing.T) {
 	} {
 		s.wantParts(s.check(statusUsage, "a", "ab", test.args...), test.want)
 	}
+	s.wantParts(s.check(statusUsage, "cab", "abc", "job"), "--previous names the same servers as --redis")
 	if got := s.servers['a'].TotalConnectionCount(); got != 0 {
 		t.Errorf("got %d connections, want none", got)
+	}
+}
+
+// A wrong or forgotten name hides no lock of redlatch. Other data counts only if it is named.
+func TestPreviousJudgesEachSignedKey(t *testing.T) {
+	values := owner.NewSource("web")
+	for kind, store := range map[string]func(moveSite){
+		"held":     func(s moveSite) { s.set("a", "job", values.Next(), time.Hour) },
+		"retained": func(s moveSite) { s.set("a", "job", values.Retained(), time.Hour) },
+		"readers":  func(s moveSite) { setReaders(s.servers['a'], "web/8") },
+	} {
+		t.Run(kind, func(t *testing.T) {
+			s := newMoveSite(t)
+			s.set("a", "session:Secret", valueOf("web/7"), time.Hour)
+			s.set("abc", "moved", values.Next(), time.Hour)
+			s.check(0, "a", "abc", "jbo")
+			store(s)
+			s.wantParts(s.check(1, "a", "abc", "jbo"), `the lock "job" is held`)
+			s.deny('a', "SCAN")
+			s.wantParts(s.check(0, "a", "abc", "jbo"), "forgotten name would go unnoticed")
+		})
 	}
 }
 
@@ -264,7 +287,7 @@ func TestBreakNamesTheServersOfASoleHolder(t *testing.T) {
 	for _, stage := range []string{" --redis " + s.list("ab"), " --from " + s.list("a") + " --to " + s.list("abc")} {
 		run := func(status int, args string) string { return outputOf(t, status, strings.Fields(args+stage)...) }
 		s.wantParts(run(0, "status leader job"), "leader: held by web, process 7", "job: held by 1 reader", "reader: web, process 8")
-		s.wantParts(run(0, "list"), "web, process 7", "1 reader")
+		s.wantParts(run(0, "list *"), "web, process 7", "1 reader")
 		for _, args := range []string{"leader", "--yes leader", "--yes --now leader", "--yes --now --json job"} {
 			s.wantParts(run(1, "break "+args), "only on "+s.list("a")+": run redlatch break with no other server in --redis")
 		}

@@ -56,7 +56,7 @@ func TestTerminalShowsTakeover(t *testing.T) {
 	server.SetTTL("night", time.Hour)
 	s := startTerminal(t, server, os.Args[0], "run", "--once", "1d", "--expiry", "11", "--start-delay", "1h", "night", "--", "true")
 	for range 2 { // the second time, the standby has lost the lock during its delay
-		s.waitFor("waiting for night: held by old")
+		s.waitFor("waiting for night: held by another client")
 		server.Del("night")
 		s.waitFor(`acquired night: the command starts in (1h|59m)`)
 		server.Set("night", "old")

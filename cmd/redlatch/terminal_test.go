@@ -16,6 +16,8 @@ import (
 	"github.com/alicebob/miniredis/v2"
 	"github.com/creack/pty"
 	"golang.org/x/sys/unix"
+
+	"github.com/redlatch/redlatch/internal/owner"
 )
 
 // A terminalSession is a command that runs in a new terminal. The test types text and reads the output.
@@ -210,10 +212,10 @@ func TestTerminalShowsHolder(t *testing.T) {
 // break releases the lock, redlatch run acquires it.
 func TestTerminalShowsRetainedLock(t *testing.T) {
 	server := newServer(t)
-	server.Set("night", "web-1/42/ABCDEFGHIJKLMNOPQRSTUVQ=/retained")
+	server.Set("night", owner.NewSource("web-1/42").Retained())
 	server.SetTTL("night", time.Hour)
 	waiter := startTerminal(t, server, os.Args[0], "run", "night", "--", "echo", "my turn")
-	waiter.waitFor(`waiting for night: retained after the work of web-1, process 42 \(ABCDEFGH\.\.\.\), 59m\S+ left; first in the queue`)
+	waiter.waitFor(`waiting for night: retained after the work of web-1, process 42 \(\S{8}\.\.\.\), 59m\S+ left; first in the queue`)
 	s := startTerminal(t, server, os.Args[0], "break", "night")
 	s.waitFor(`so that another client can run the command again\? \[y/N\] `)
 	s.typeText("y\n")
@@ -230,7 +232,7 @@ func TestTerminalShowsStartDelay(t *testing.T) {
 	server := newServer(t)
 	server.Set("night", "old")
 	s := startTerminal(t, server, os.Args[0], "run", "--start-delay", "1h", "--min-hold", "1d", "night", "--", "true")
-	s.waitFor("waiting for night: held by old")
+	s.waitFor("waiting for night: held by another client")
 	outputOf(t, 0, "break", "--redis", server.Addr(), "--yes", "--now", "night")
 	s.waitFor(`acquired night: the command starts in 59m\S*, after --start-delay`)
 	wantMatch(t, outputOf(t, 0, "status", "--redis", server.Addr(), "night"), `night: held by .+, process \d+ .+ ago, starts its command in 5.+`+"\n")

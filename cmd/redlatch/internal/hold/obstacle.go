@@ -31,7 +31,7 @@ func (w *waiter) obstacle(l status.Lock) string {
 	case w.startedBy(l.Owner), slices.ContainsFunc(l.ReaderValues, w.startedBy):
 		return "the redlatch run that has started this process holds the lock, and locks are not reentrant"
 	case l.Retained && w.Once == 0 && l.TTL.Duration() > w.Expiry:
-		return fmt.Sprintf("%s, %v", l.HeldBy(), l.TTL)
+		return fmt.Sprintf("%s, %v", l.DiscreetlyHeldBy(), l.TTL)
 	}
 	return ""
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
+	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 	"github.com/redlatch/redlatch/pool/pooltest"
@@ -130,7 +131,7 @@ func TestGivesUpAfterOutageDuringGuard(t *testing.T) {
 }
 
 func TestReportsUnusualHolders(t *testing.T) {
-	const value = "web-1/42/ABCDEFGHIJKLMNOPQRSTUVQ="
+	value := owner.NewSource("web-1/42").Next()
 	held := func(value string, ttl time.Duration) pool.Record {
 		return pool.Record{Held: true, Owner: value, TTL: ttl}
 	}
@@ -144,6 +145,7 @@ func TestReportsUnusualHolders(t *testing.T) {
 		"endless majority": {[2]pool.Record{working, endless}, []string{"waiting for report-2456s: its key never expires"}},
 		"briefly retained": {[2]pool.Record{1: held(value+"/retained", time.Second)}, nil},
 		"retained":         {[2]pool.Record{1: held(value+"/retained", time.Hour)}, []string{"retained after the work of web-1"}},
+		"without the sign": {[2]pool.Record{1: held(retained, time.Hour)}, []string{"retained after the work of another client"}},
 		"nested":           {[2]pool.Record{1: held(value, time.Minute)}, []string{"not reentrant"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -163,9 +163,9 @@ func (w *waiter) describe(l status.Lock, heldFor time.Duration) string {
 	}
 	switch {
 	case l.Retained:
-		text += fmt.Sprintf(": %s, %v", l.HeldBy(), l.TTL)
+		text += fmt.Sprintf(": %s, %v", l.DiscreetlyHeldBy(), l.TTL)
 	case l.Verdict == status.Held:
-		text += fmt.Sprintf(": %s for at least %s", l.HeldBy(), wording.Duration(heldFor.Round(time.Second)))
+		text += fmt.Sprintf(": %s for at least %s", l.DiscreetlyHeldBy(), wording.Duration(heldFor.Round(time.Second)))
 	case w.pauseLeft() > 0:
 		text += fmt.Sprintf(": %s ends in %s", w.longestPause().cause.name, wording.Duration(w.pauseLeft().Round(time.Second)))
 	case w.Permits > 1:

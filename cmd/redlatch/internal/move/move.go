@@ -29,8 +29,8 @@ const (
 // concurrentLooks is how many locks are read at a time. The smallest connection pool of go-redis has this size.
 const concurrentLooks = 10
 
-// Check looks for exposed holders among the named locks, for a move from c.Previous to c. A name that ends in * is a
-// prefix. If ctx ends, Check returns early, and its result is meaningless.
+// Check looks for exposed holders among the named locks and all locks of redlatch, for a move from c.Previous to c. A name
+// that ends in * is a prefix. If ctx ends, Check returns early, and its result is meaningless.
 func Check(ctx context.Context, c *servers.Configuration, names []string) Result {
 	previous, next := newSide(c.Previous), newSide(c)
 	registered := previous.registrations(ctx)
@@ -41,7 +41,7 @@ func Check(ctx context.Context, c *servers.Configuration, names []string) Result
 	}
 	follow(ctx, previous, next, suspects)
 
-	r := Result{previous: previous, next: next, names: names, registered: registered, hiddenPermits: found.hidden, unmatched: found.unmatched}
+	r := Result{previous: previous, next: next, names: names, registered: registered, hiddenPermits: found.hidden, unmatched: found.unmatched, onlyNamed: found.partial}
 	for _, s := range suspects {
 		if s.seen {
 			r.unmatched = slices.DeleteFunc(r.unmatched, func(name string) bool { return name == s.name })

@@ -23,6 +23,7 @@ type Result struct {
 	endless        []string      // the keys without an expiry
 	hiddenPermits  []string      // the names whose permits the user may not read
 	unmatched      []string      // the names that select no key on the previous servers
+	onlyNamed      bool          // a previous server has refused the search for the other locks of redlatch
 
 	registered []pool.Registrations // for each previous server
 }
@@ -71,6 +72,10 @@ func (r Result) findings() (found []check.Finding) {
 	if len(r.hiddenPermits) > 0 {
 		add(check.SeverityWarning, "this user may not read the permits of "+listOf(r.hiddenPermits)+
 			" on the previous servers: if other users hold permits, run the check as one of them")
+	}
+	if r.onlyNamed {
+		add(check.SeverityWarning, "this user cannot search all keys of the previous servers, so a mistyped or forgotten name would go unnoticed: "+
+			"check the names, or use a user with the permission +scan and the right to all keys")
 	}
 	if len(r.endless) > 0 {
 		add(check.SeverityNote, "these keys on the previous servers never expire, so they do not count as locks: "+listOf(r.endless))

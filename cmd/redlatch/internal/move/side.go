@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -36,10 +37,13 @@ type selection struct {
 	keys      []string // sorted; an exact name is included even if it has no key
 	hidden    []string // the exact names whose permits the user may not read
 	unmatched []string // the prefixes without keys, and the exact names without permits
+	partial   bool     // a server has refused the search for other locks of redlatch
 }
 
-// find returns the keys that the names select on any server.
+// find returns the keys that the names select on any server. It adds all locks of redlatch, so that a wrong or forgotten
+// name hides none.
 func (s *side) find(ctx context.Context, names []string) (found selection) {
+	found.keys, found.partial = s.signed(ctx)
 	for _, name := range names {
 		var keys []string
 		var denied bool
@@ -77,24 +81,40 @@ func (s *side) scan(ctx context.Context, prefix string) (keys []string) {
 	return keys
 }
 
+// signed returns the keys whose values come from redlatch, and whether a server has refused the search.
+func (s *side) signed(ctx context.Context) (keys []string, refused bool) {
+	return s.search(ctx, pool.ErrUnsupported, func(ctx context.Context, server *servers.Server, timeout time.Duration) ([]string, error) {
+		entries, err := status.ScanSigned(ctx, server, timeout)
+		return slices.DeleteFunc(slices.Collect(maps.Keys(entries)), survey.IsHelperKey), err
+	})
+}
+
 // permits returns the keys of the held permits of a lock, and whether a server has denied access to such keys.
 func (s *side) permits(ctx context.Context, name string) (keys []string, denied bool) {
+	return s.search(ctx, servers.ErrPermitsDenied, func(ctx context.Context, server *servers.Server, timeout time.Duration) ([]string, error) {
+		return server.Permits(ctx, timeout, name)
+	})
+}
+
+// search returns the keys that a request finds on any server, and whether a server has answered with the given refusal. Such
+// a server has not failed, because the named keys can still be readable.
+func (s *side) search(ctx context.Context, refusal error, request servers.Request[[]string]) (keys []string, refused bool) {
 	type answer struct {
-		keys   []string
-		denied bool
+		keys    []string
+		refused bool
 	}
-	request := func(ctx context.Context, server *servers.Server, timeout time.Duration) (answer, error) {
-		keys, err := server.Permits(ctx, timeout, name)
-		if errors.Is(err, servers.ErrPermitsDenied) {
-			return answer{denied: true}, nil // the lock's own key can still be readable
+	tolerant := func(ctx context.Context, server *servers.Server, timeout time.Duration) (answer, error) {
+		keys, err := request(ctx, server, timeout)
+		if errors.Is(err, refusal) {
+			return answer{refused: true}, nil
 		}
 		return answer{keys: keys}, err
 	}
-	for _, r := range ask(ctx, s, request) {
+	for _, r := range ask(ctx, s, tolerant) {
 		keys = append(keys, r.Value.keys...)
-		denied = denied || r.Value.denied
+		refused = refused || r.Value.refused
 	}
-	return keys, denied
+	return keys, refused
 }
 
 // registrations returns the name of each server, and the lists that clients have registered there. A server that does not

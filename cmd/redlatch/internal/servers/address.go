@@ -40,12 +40,18 @@ func splitList(list string) []string {
 	return entries
 }
 
+// hasEmptyEntry reports whether a list has the gap that an unset variable leaves in "$A,$B,$C". The other servers would form
+// another quorum.
+func hasEmptyEntry(list string) bool {
+	return slices.ContainsFunc(strings.Split(Trim(list), ","), func(entry string) bool { return Trim(entry) == "" })
+}
+
 // JoinLists returns one list with the servers of several lists. It omits an address that an earlier list contains.
 func JoinLists(lists []string) string {
 	var joined, earlier []string
 	for _, list := range lists {
 		entries := splitList(list)
-		if fresh := slices.DeleteFunc(slices.Clone(entries), func(e string) bool { return slices.Contains(earlier, e) }); len(fresh) < len(entries) {
+		if fresh := slices.DeleteFunc(slices.Clone(entries), func(e string) bool { return slices.Contains(earlier, e) }); len(fresh) < len(entries) && !hasEmptyEntry(list) {
 			list = strings.Join(fresh, ",")
 		}
 		if list = Trim(list); list != "" {
@@ -83,6 +89,9 @@ func parseList(list string) ([]address, error) {
 			}
 			return nil, invalid(i, err)
 		}
+	}
+	if hasEmptyEntry(list) {
+		return nil, errors.New("the list of servers has an empty entry: add the missing server, or remove the comma")
 	}
 	var afterPassword bool
 	for i := range addresses {
@@ -133,7 +142,9 @@ func parseAddress(entry string) (address, error) {
 	case u.Scheme == "unix" && strings.TrimSpace(u.Path) == "":
 		return address{}, errors.New("missing path of the socket: use unix:///path")
 	case u.Scheme == "unix":
-	case u.Hostname() != "" && !isHost(u.Hostname()):
+	case u.Hostname() == "":
+		return address{}, errors.New("missing host: add the host to the URL, or set the variable that should contain it")
+	case !isHost(u.Hostname()):
 		return address{}, errors.New("invalid host: use a name or an IP address, with an IPv6 address in brackets")
 	case u.Port() != "" && !isPort(u.Port()):
 		return address{}, errors.New("invalid port: use a number from 1 to 65535")
@@ -230,9 +241,6 @@ func (a address) withoutPasswords() string {
 	}
 	u.RawQuery, u.Fragment = query.Encode(), ""
 	text := strings.TrimPrefix(u.String(), u.Scheme+":")
-	if !strings.HasPrefix(text, "//") { // the URL has neither a host nor a path
-		text = "//" + text
-	}
 	switch {
 	case !a.bare:
 		return u.Scheme + ":" + text

@@ -81,6 +81,25 @@ func TestListsAsSaved(t *testing.T) {
 	})
 }
 
+// An unset variable must not give a machine other servers than the rest.
+func TestGapOfAnUnsetVariable(t *testing.T) {
+	const noHost, emptyEntry = "error: invalid server: missing host...", "error: the list of servers has an empty entry..."
+	wantDescriptions(t, Access{}, map[string]string{
+		"redis://":                        noHost,
+		"redis://:1":                      noHost,
+		"rediss://u:p@/1":                 noHost,
+		"tcp://:1":                        noHost,
+		"redis://?master_name=m&addr=s:1": noHost,
+
+		"a:1,,c:1":                             emptyEntry,
+		",b:1,c:1":                             emptyEntry,
+		"a:1, b:1, ":                           emptyEntry,
+		`"a:1","","c:1"`:                       emptyEntry,
+		"a:1 => a:1,b:1,":                      emptyEntry,
+		JoinLists([]string{"a:1", "a:1,,c:1"}): emptyEntry,
+	})
+}
+
 func TestNoSettingIsDropped(t *testing.T) {
 	wantDescriptions(t, Access{}, map[string]string{
 		"redis://a:1?cluster=1&addr=b:1":                                  "cluster a:1 [a:1 b:1]",
@@ -102,14 +121,12 @@ func TestNoSettingIsDropped(t *testing.T) {
 		"redis://a:1?skip_verify=true":  "error: a:1: skip_verify and tls_server_name need TLS...",
 		"redis://a:1?tls_server_name=b": "error: a:1: skip_verify and tls_server_name need TLS...",
 
-		"a:1,,c:1":              "a:1; c:1; warning: the list of servers has an empty entry...",
-		"redis://:1":            "localhost:1; warning: localhost:1: the URL has no host...",
-		"unix://run/s":          "/s; warning: /s: the text between unix:// and the next slash is ignored...",
-		"redis://u@a:1":         "a:1; warning: a:1: the user in the URL is ignored without a password...",
-		"redis://a:1#db=1":      "a:1; warning: a:1: the text after # is ignored...",
-		"redis://a:1/-1":        "a:1; warning: a:1: the negative database is ignored...",
-		"redis://a:1/1?db=2":    "a:1/2; warning: a:1/2: the database in the path is ignored...",
-		"redis://a:1?db=1&db=2": "a:1/2; warning: a:1/2: db has different values...",
+		"unix://run/s":                                    "/s; warning: /s: the text between unix:// and the next slash is ignored...",
+		"redis://u@a:1":                                   "a:1; warning: a:1: the user in the URL is ignored without a password...",
+		"redis://a:1#db=1":                                "a:1; warning: a:1: the text after # is ignored...",
+		"redis://a:1/-1":                                  "a:1; warning: a:1: the negative database is ignored...",
+		"redis://a:1/1?db=2":                              "a:1/2; warning: a:1/2: the database in the path is ignored...",
+		"redis://a:1?db=1&db=2":                           "a:1/2; warning: a:1/2: db has different values...",
 		"redis://a:1?master_name=m&master_name=n":         "m; warning: m: master_name has different values...",
 		"redis://a:1?master_name=":                        "a:1; warning: a:1: master_name is ignored, because it has no value",
 		"redis://a:1?cluster":                             "a:1; warning: a:1: cluster is ignored, because it has no value",
@@ -156,7 +173,7 @@ func TestJoinLists(t *testing.T) {
 		{[]string{`"a:1,b:1"`, "b:1 c:1"}, "a:1 b:1 c:1"},
 		{[]string{"a:1,a:1"}, "a:1 a:1"},
 	} {
-		if got := JoinLists(test.lists); !slices.Equal(splitList(got), strings.Fields(test.want)) || emptyEntry.MatchString(got) {
+		if got := JoinLists(test.lists); !slices.Equal(splitList(got), strings.Fields(test.want)) || hasEmptyEntry(got) {
 			t.Errorf("%q: got %q, want %q", test.lists, got, test.want)
 		}
 	}

@@ -38,7 +38,7 @@ const sentinelMargin = 500 * time.Millisecond
 // newClient returns a client that has the timeouts of o. Without such timeouts, the client waits for an answer until
 // the deadline of the command's context. The given patience, but at least node.UsualQuorumTimeout, limits the work that has no
 // deadline: connecting, asking Sentinels, and loading the slots of a Cluster. For the function plain, see transport.dialer.
-func newClient(o redis.UniversalOptions, t transport, plainRemedy string, patience time.Duration, plain func(addr string)) redis.UniversalClient {
+func newClient(o redis.UniversalOptions, t transport, plainRemedy string, seen *contact, patience time.Duration, plain func(addr string)) redis.UniversalClient {
 	o.ContextTimeoutEnabled, o.DialerRetries, o.MaxRetries = true, 1, -1 // redlatch retries
 
 	// Each of these features would add a round trip to the first request.
@@ -64,7 +64,7 @@ func newClient(o redis.UniversalOptions, t transport, plainRemedy string, patien
 	addHooks := func(c *redis.Client) {
 		c.AddHook(&diagnosis{
 			masterName: o.MasterName, hasSentinelPassword: o.SentinelPassword != "", database: o.DB,
-			encrypted: t.encrypted, plainRemedy: plainRemedy,
+			encrypted: t.encrypted, plainRemedy: plainRemedy, contact: seen,
 		})
 		if !hasReadTimeout {
 			c.Options().ReadTimeout = 0

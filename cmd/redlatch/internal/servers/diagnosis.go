@@ -26,9 +26,15 @@ type diagnosis struct {
 	encrypted           bool
 	plainRemedy         string // see Access.plainRemedy
 
-	login      login
+	contact    *contact
 	answered   atomic.Bool // the server has sent a reply
 	isSentinel atomic.Bool // according to the reply to HELLO
+}
+
+// A contact contains what a client has learned from its server. All servers of a Cluster share one.
+type contact struct {
+	login login
+	made  atomic.Bool // a server has replied, if only with an error
 }
 
 // DialHook implements [redis.Hook].
@@ -44,9 +50,12 @@ func (d *diagnosis) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
 		var err error
 		if hasPassword(cmd) {
-			err = d.login.send(ctx, cmd, next)
+			err = d.contact.login.send(ctx, cmd, next)
 		} else {
 			err = next(ctx, cmd)
+		}
+		if err == nil || isReply(err) {
+			d.contact.made.Store(true)
 		}
 		if hello, ok := cmd.(*redis.MapStringInterfaceCmd); ok && err == nil && cmd.Name() == "hello" {
 			d.isSentinel.Store(hello.Val()["mode"] == "sentinel")

@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
@@ -8,8 +9,8 @@ import (
 	"github.com/redlatch/redlatch/internal/message"
 )
 
-// ErrorText returns the text of a server's error, with a remedy if one is known.
-func ErrorText(err error) string { return causeOf(err) + remedyOf(err) }
+// ErrorText returns the text of an error of s, with a remedy if one is known.
+func (s *Server) ErrorText(err error) string { return causeOf(err) + s.remedyOf(err) }
 
 // causeOf returns the text of a server's error.
 func causeOf(err error) string {
@@ -25,7 +26,7 @@ func (c *Configuration) ErrorTexts(errs []error) string {
 		if err == nil {
 			continue
 		}
-		remedy := remedyOf(err) // a constant, which contains no text of the user
+		remedy := c.Servers[i].remedyOf(err) // a constant, which contains no text of the user
 		if c.isPrevious {
 			remedy = strings.ReplaceAll(remedy, "--redis", "--previous")
 		}
@@ -41,7 +42,10 @@ func (c *Configuration) ErrorTexts(errs []error) string {
 func (c *Configuration) Style() message.Style {
 	style := wording.Style
 	style.Servers = c.Names()
-	style.Remedy = func(err error) string { return strings.TrimSuffix(strings.TrimPrefix(remedyOf(err), " ("), ")") }
+	style.Remedy = func(err error) string {
+		silent := c.Servers[max(0, slices.IndexFunc(c.Servers, (*Server).mightNeedTLS))] // err does not name its server
+		return strings.TrimSuffix(strings.TrimPrefix(silent.remedyOf(err), " ("), ")")
+	}
 	return style
 }
 

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/redis/go-redis/v9"
@@ -78,19 +79,36 @@ func otherReadings(password string) []string {
 	return slices.DeleteFunc(readings[1:], func(reading string) bool { return reading == "" })
 }
 
-// A login sends the passwords for one server. It is safe for concurrent use.
+// A login sends the passwords for one server, or for all servers of a Cluster. It is safe for concurrent use.
 type login struct {
-	accepted atomic.Pointer[string] // the password that the server has accepted last, or nil
+	mu sync.Mutex
+
+	// accepted contains the last two passwords that a server has accepted, the latest first. During a rotation, some servers of
+	// a Cluster accept the new password while the others still need the old one. Guarded by mu.
+	accepted [2]string
 }
 
-// candidates returns the passwords to try, in order: the password as it is, its [otherReadings], and the accepted one. A
-// password file can change before the server knows the new password.
+// candidates returns the passwords to try, in order: the password as it is, its [otherReadings], and the last other one
+// that was accepted. A password file can change before the server knows the new password.
 func (l *login) candidates(password string) []string {
 	all := append([]string{password}, otherReadings(password)...)
-	if accepted := l.accepted.Load(); accepted != nil && !slices.Contains(all, *accepted) {
-		all = append(all, *accepted)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, accepted := range l.accepted {
+		if accepted != "" && !slices.Contains(all, accepted) {
+			return append(all, accepted)
+		}
 	}
 	return all
+}
+
+// accept records that a server has accepted a password.
+func (l *login) accept(password string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if password != l.accepted[0] {
+		l.accepted = [2]string{password, l.accepted[0]}
+	}
 }
 
 // send sends a command that ends in a password. It tries the next candidate only if the server rejects the password.
@@ -102,7 +120,7 @@ func (l *login) send(ctx context.Context, cmd redis.Cmder, next redis.ProcessHoo
 		cmd.SetErr(nil)
 		err = next(ctx, cmd)
 		if err == nil {
-			l.accepted.Store(&candidate)
+			l.accept(candidate)
 		}
 		if !isWrongPassword(err) {
 			break

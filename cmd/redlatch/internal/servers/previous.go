@@ -15,6 +15,15 @@ func NewPrevious(list string, access Access) (*Configuration, error) {
 	return c, err
 }
 
+// MovesNothing reports whether c consists of one list with the same servers as c.Previous.
+func (c *Configuration) MovesNothing() bool {
+	if c.Previous == nil || c.to != 0 || len(c.Previous.Servers) != len(c.Servers) {
+		return false
+	}
+	leaves := func(old *Server) bool { return !slices.ContainsFunc(c.Servers, old.isSame) }
+	return !slices.ContainsFunc(c.Previous.Servers, leaves)
+}
+
 // allServers returns the servers of c, and those that only c.Previous has.
 func (c *Configuration) allServers() []*Server {
 	all := slices.Clone(c.Servers)

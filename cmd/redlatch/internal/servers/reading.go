@@ -43,11 +43,8 @@ func (r *reading) location(o *redis.UniversalOptions) {
 			r.warn("the text between unix:// and the next slash is ignored: use unix:///path, with three slashes")
 		}
 	} else {
-		o.Addrs = []string{net.JoinHostPort(cmp.Or(r.url.Hostname(), "localhost"), cmp.Or(r.url.Port(), "6379"))}
+		o.Addrs = []string{net.JoinHostPort(r.url.Hostname(), cmp.Or(r.url.Port(), "6379"))}
 		o.DB, _ = database(r.url.Path)
-		if r.url.Hostname() == "" {
-			r.warn("the URL has no host, so redlatch uses localhost: add the host")
-		}
 	}
 	if o.MasterName = r.take("master_name"); o.MasterName != "" && r.isOn("cluster") {
 		r.ignore("cluster", "with master_name")

@@ -3,9 +3,11 @@ package servers
 import (
 	"errors"
 	"net"
+	"os"
 	"strings"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -15,6 +17,9 @@ var remedies = []struct{ code, remedy string }{
 	{"WRONGPASS", "correct the user name in --redis, or the password: see --password-file"},
 	{"MOVED", "use the URL of a Redis Cluster: redis://host:port?cluster=true"},
 }
+
+// nestedRemedy replaces the remedy for NOAUTH in the command of another redlatch run.
+const nestedRemedy = "the outer redlatch run has removed the password from the environment: use REDLATCH_PASSWORD_FILE or --password-file"
 
 // remedyOf returns a text in parentheses that tells how to correct a server's error. It returns "" if no remedy is
 // known.
@@ -29,8 +34,11 @@ func remedyOf(err error) string {
 	if errors.As(err, &failed) && failed.Op == "dial" {
 		return " (start the server, or correct --redis)"
 	}
+	if hasCode(err, "NOAUTH") && os.Getenv("REDLATCH_VALUE") != "" {
+		return " (" + nestedRemedy + ")"
+	}
 	for _, r := range remedies {
-		if text := err.Error(); strings.HasPrefix(text, r.code+" ") || strings.Contains(text, ": "+r.code+" ") { // not in a quoted name
+		if hasCode(err, r.code) {
 			return " (" + r.remedy + ")"
 		}
 	}
@@ -38,4 +46,25 @@ func remedyOf(err error) string {
 		return " (" + wording.Constant(remedy) + ")"
 	}
 	return ""
+}
+
+// remedyOf is like the function remedyOf, for an error of s. It also suggests TLS for a server that has been silent from the
+// start, because some managed servers ignore a client without TLS.
+func (s *Server) remedyOf(err error) string {
+	remedy := remedyOf(err)
+	if remedy == "" && request.Unanswered(err) && s.mightNeedTLS() {
+		return " (if the server requires TLS, use rediss://)"
+	}
+	return remedy
+}
+
+// mightNeedTLS reports whether s has never replied to a client that uses TCP without TLS.
+func (s *Server) mightNeedTLS() bool {
+	usesTCP := isHostPort(s.options.Addrs[0])
+	return usesTCP && !s.transport.encrypted && !s.contact.made.Load()
+}
+
+// hasCode reports whether err is or wraps an error reply with the given code. A code in a quoted name does not count.
+func hasCode(err error, code string) bool {
+	return strings.HasPrefix(err.Error(), code+" ") || strings.Contains(err.Error(), ": "+code+" ")
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -29,6 +28,7 @@ type Server struct {
 	plainRemedy string // see Access.plainRemedy
 	clientName  string
 	client      redis.UniversalClient
+	contact     contact
 }
 
 // A Configuration contains the servers of a lock, and the rule for how many of them must grant the lock.
@@ -87,7 +87,7 @@ func (c *Configuration) open(access Access) error {
 func (c *Configuration) createClients(access Access) {
 	for _, s := range c.allServers() {
 		var warned sync.Once
-		s.client = newClient(*s.options, s.transport, s.plainRemedy, c.Patience(), func(addr string) {
+		s.client = newClient(*s.options, s.transport, s.plainRemedy, &s.contact, c.Patience(), func(addr string) {
 			warned.Do(func() {
 				access.warnf("%s has not answered the TLS handshake, but answers without TLS: %s", display.Text(addr), s.plainRemedy)
 			})
@@ -96,17 +96,11 @@ func (c *Configuration) createClients(access Access) {
 	}
 }
 
-// emptyEntry matches the gap that an unset variable leaves in a list such as "$A,$B,$C".
-var emptyEntry = regexp.MustCompile(`(^|,)\s*(,|$)`)
-
 // add adds the listed servers to c, and returns the set of their indices.
 func (c *Configuration) add(list string, access Access) (quorum.Set, error) {
 	addresses, err := parseList(list)
 	if err != nil {
 		return 0, err
-	}
-	if emptyEntry.MatchString(Trim(list)) {
-		access.warnf("the list of servers has an empty entry: add the missing server, or remove the comma")
 	}
 	var set quorum.Set
 	for _, address := range addresses {
@@ -174,7 +168,7 @@ func (c *Configuration) Ping(ctx context.Context) error {
 	for i, s := range c.Servers {
 		all.Go(func() {
 			if err := s.client.Ping(ctx).Err(); err != nil {
-				errs[i] = fmt.Errorf("cannot use the server %s: %s", s.Name, ErrorText(err))
+				errs[i] = fmt.Errorf("cannot use the server %s: %s", s.Name, s.ErrorText(err))
 			}
 		})
 	}

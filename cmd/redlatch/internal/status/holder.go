@@ -29,6 +29,9 @@ func NamesHolder(value string) bool {
 	return owner.Name(value) != "" || owner.OldValue().MatchString(value)
 }
 
+// hasSign reports whether a value comes from redlatch: it has the sign, or stands for readers.
+func hasSign(value string) bool { return owner.IsSigned(value) || value == pool.ReadersMarker }
+
 // holderOf returns the text with which the holder of l names itself, by default "HOST/PID". It returns "" unless the key
 // has the exact form of a lock of redlatch, so that the result is never a part of other data.
 func holderOf(l survey.Lock) string {

@@ -25,6 +25,8 @@ type Row struct {
 	Age
 	Waiting int `json:"waiting"`
 	Readers int `json:"readers,omitempty"`
+
+	Recognized bool `json:"-"` // on some server, the value has the sign of redlatch or the form of redsync
 }
 
 // Foreign reports whether the key of r names no holder. It can be a lock of another program, or other data.
@@ -72,14 +74,17 @@ func List(ctx context.Context, c *servers.Configuration, filter Filter, progress
 			continue
 		}
 		var tokens []int64
+		recognized := false
 		for _, s := range scans {
-			if s.Value[name].Value == lock.Value {
+			value := s.Value[name].Value
+			recognized = recognized || hasSign(value) || owner.IsRedsync(value)
+			if value == lock.Value {
 				tokens = append(tokens, pool.Token(s.Value, name))
 			}
 		}
 		l.Rows = append(l.Rows, Row{
 			Name: name, Verdict: lock.Verdict, Owner: lock.Value, Holder: holderOf(lock), Retained: isRetained(lock.Value),
-			TTL: ttlOf(lock.TTL), Age: ageOf(lock, tokens, now), Waiting: lock.Waiting, Readers: lock.Readers,
+			TTL: ttlOf(lock.TTL), Age: ageOf(lock, tokens, now), Waiting: lock.Waiting, Readers: lock.Readers, Recognized: recognized,
 		})
 	}
 	slices.SortFunc(l.Rows, func(a, b Row) int { return strings.Compare(a.Name, b.Name) })
@@ -89,15 +94,30 @@ func List(ctx context.Context, c *servers.Configuration, filter Filter, progress
 // Scan returns the string keys of one server that begin with prefix. The timeout applies to each reply. For progress,
 // see [List].
 func Scan(ctx context.Context, s *servers.Server, timeout time.Duration, prefix string, progress func(keys int)) (survey.Scan, error) {
+	return scan(ctx, s, timeout, prefix, func(page []pool.Entry) []pool.Entry {
+		progress(len(page))
+		return page
+	})
+}
+
+// ScanSigned returns the keys of one server whose values come from redlatch. The timeout applies to each reply.
+func ScanSigned(ctx context.Context, s *servers.Server, timeout time.Duration) (survey.Scan, error) {
+	return scan(ctx, s, timeout, "", func(page []pool.Entry) []pool.Entry {
+		return slices.DeleteFunc(page, func(e pool.Entry) bool { return !hasSign(e.Value) })
+	})
+}
+
+// scan returns the entries that the function choose selects from each reply. Any goroutine can call that function.
+func scan(ctx context.Context, s *servers.Server, timeout time.Duration, prefix string, choose func([]pool.Entry) []pool.Entry) (survey.Scan, error) {
 	var mu sync.Mutex
 	entries := make(survey.Scan)
 	silent := s.PingMasters(ctx)
 	req := pool.Request{Op: pool.Check, Name: prefix, Value: "scan", Timeout: timeout}
 	err := s.Pool.(pool.Reader).Scan(ctx, req, func(page []pool.Entry) {
-		progress(len(page))
+		chosen := choose(page)
 		mu.Lock()
 		defer mu.Unlock()
-		for _, e := range page {
+		for _, e := range chosen {
 			entries[e.Name] = e
 		}
 	})

@@ -55,7 +55,7 @@ func Search(ctx context.Context, c *servers.Configuration, locks []Lock) {
 		switch {
 		case listing.Complete:
 		case limited.Err() != nil:
-			m.Error = servers.ErrorText(pool.NoAnswer(c.Patience()))
+			m.Error = c.Explain(pool.NoAnswer(c.Patience())).Error()
 		default:
 			m.Error = c.ErrorTexts(listing.Errors)
 		}

@@ -74,6 +74,18 @@ const retainedAfter = "retained after the work of "
 // of web-1, process 42 (Pf2iQm3k...)".
 func (l Lock) HeldBy() string { return heldBy(l.Owner, l.Readers) }
 
+// DiscreetlyHeldBy is like HeldBy, for a user who has not asked for the value. It shows no part of a value without the sign
+// of redlatch, which might be a secret.
+func (l Lock) DiscreetlyHeldBy() string {
+	switch {
+	case hasSign(l.Owner):
+		return l.HeldBy()
+	case l.Retained:
+		return retainedAfter + "another client"
+	}
+	return "held by another client"
+}
+
 // heldBy implements [Lock.HeldBy] for the value of a key.
 func heldBy(value string, readers int) string {
 	if value == pool.ReadersMarker {
