@@ -24,6 +24,11 @@ spec:
           env:
             - name: REDLATCH_REDIS
               value: locks-0.locks:6379,locks-1.locks:6379,locks-2.locks:6379 # the servers of servers.yaml
+            - name: REDLATCH_PASSWORD # redlatch removes it from the environment of the migration
+              valueFrom:
+                secretKeyRef:
+                  name: locks
+                  key: password
       containers:
         - name: shop
           image: registry.example.com/shop:1.0.0

@@ -1,6 +1,10 @@
 # This manifest starts three independent servers for locks, each in its own zone. Clients must use all three servers:
 # locks-0.locks:6379,locks-1.locks:6379,locks-2.locks:6379
 #
+# The servers require a password, because any pod of the cluster could otherwise change your locks. Create it first:
+# kubectl create secret generic locks --from-literal=password="$(openssl rand -hex 32)"
+# If the servers already run without a password, give the password to all clients before you apply this manifest.
+#
 # The manifest has not run on a real cluster. See "Kubernetes" in docs/redlock.md, which also has advice for a new installation.
 apiVersion: v1
 kind: Service
@@ -39,7 +43,13 @@ spec:
       containers:
         - name: valkey
           image: valkey/valkey:9
-          args: [valkey-server, --appendonly, "yes", --maxmemory, 100mb, --maxmemory-policy, noeviction]
+          args: [valkey-server, --appendonly, "yes", --maxmemory, 100mb, --maxmemory-policy, noeviction, --requirepass, "$(REDISCLI_AUTH)"]
+          env:
+            - name: REDISCLI_AUTH # the probe reads this variable too
+              valueFrom:
+                secretKeyRef:
+                  name: locks
+                  key: password
           ports:
             - containerPort: 6379
           readinessProbe:

@@ -81,8 +81,51 @@ func TestServersApplyOverEarlierVersions(t *testing.T) {
 	if set.Template.Spec.TopologySpreadConstraints[0].MinDomains != nil {
 		t.Error("got minDomains, which strands a pod whose volume shares a zone with another one")
 	}
-	if slices.Contains(set.Template.Spec.Containers[0].Args, "--requirepass") {
-		t.Error("got a password, which running clients lack")
+}
+
+// passwordSecret returns the Secret and the key from which a container receives a variable.
+func passwordSecret(t *testing.T, c corev1.Container, variable string) string {
+	t.Helper()
+	for _, v := range c.Env {
+		if v.Name == variable && v.ValueFrom != nil && v.ValueFrom.SecretKeyRef != nil && v.ValueFrom.SecretKeyRef.Optional == nil {
+			return v.ValueFrom.SecretKeyRef.Name + "/" + v.ValueFrom.SecretKeyRef.Key
+		}
+	}
+	t.Fatalf("got the variables %v, want %s from a required Secret", c.Env, variable)
+	return ""
+}
+
+// The clients receive the password first, so they must work before and after the server requires it. So must the probe.
+func TestManifestsRequireAPassword(t *testing.T) {
+	t.Parallel()
+	valkey := manifest[appsv1.StatefulSet](t, "servers.yaml", "StatefulSet").Spec.Template.Spec.Containers[0]
+	client := manifest[appsv1.Deployment](t, "migration.yaml", "Deployment").Spec.Template.Spec.InitContainers[0]
+	variable := strings.Trim(valkey.Args[slices.Index(valkey.Args, "--requirepass")+1], "$()")
+	if got, want := passwordSecret(t, client, "REDLATCH_PASSWORD"), passwordSecret(t, valkey, variable); got != want {
+		t.Errorf("got the client's password from %s, want that of the servers, %s", got, want)
+	}
+
+	suite.NeedServers(t)
+	suite.SkipWithoutImage(t, suite.OldestAndNewest[1])
+	dir, err := buildCommand()
+	suite.Must(t, err)
+	server := suite.Engine.Lease(t, suite.OldestAndNewest[1]).Local(t, servers.Local{})
+	run := func(password string) error {
+		cmd := exec.Command(dir+"/redlatch", "run", "--restart-guard", "0", "schema", "true")
+		cmd.Env = append(os.Environ(), "REDLATCH_REDIS="+server.Addr(), "REDLATCH_PASSWORD="+password)
+		return cmd.Run()
+	}
+	suite.Must(t, run("sesame"))
+	admin.Do(t, server, "CONFIG", "SET", "requirepass", "sesame")
+	suite.Must(t, run("sesame"))
+	if run("") == nil {
+		t.Error("got a lock without the password")
+	}
+	_, port, _ := strings.Cut(server.Addr(), ":")
+	probe := valkey.ReadinessProbe.Exec.Command
+	out, status, err := server.Run(fmt.Sprintf("%s=sesame %s -p %s %s", variable, probe[0], port, strings.Join(probe[1:], " ")))
+	if err != nil || status != 0 {
+		t.Errorf("the probe: got %q, the status %d and %v, want 0", out, status, err)
 	}
 }
 
