@@ -30,6 +30,9 @@ func Remedy(err error) (remedy string, permanent bool) {
 	if errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(tls.RecordHeaderError)) {
 		return "check the TLS settings of the client and of the server", true
 	}
+	if unknown, found := errors.AsType[*unknownOutcome](err); found { // the last reply still tells what is wrong
+		err = unknown.err
+	}
 	var refusal *ServerError
 	if !errors.As(err, &refusal) {
 		return "", false
@@ -59,6 +62,7 @@ func (e *ServerError) cause() string {
 
 const (
 	givePermissions = "give the user the permissions in https://github.com/redlatch/redlatch/blob/main/docs/operating.md"
+	needsPassword   = "this server requires a password"
 	checkPassword   = "correct the user name and the password"
 	allowScripts    = "the server, or a proxy before it, must allow the commands EVAL and EVALSHA"
 	ifSentinel      = "; if the server is a Sentinel, use a Sentinel client with the name of the master"
@@ -73,7 +77,8 @@ var remedies = []struct {
 	remedy     string
 }{
 	{"WRONGPASS", "", true, checkPassword},
-	{"NOAUTH", "", true, "this server requires a password"},
+	{"NOAUTH", "", true, needsPassword},
+	{"ERR", "Protocol error: unauthenticated", true, needsPassword}, // replaces NOAUTH for a command with over ten arguments
 	{"ERR", "invalid password", true, checkPassword},
 	{"ERR", "AUTH", true, "this server has no password: connect without one"},
 	{"NOPERM", "", true, givePermissions},

@@ -17,6 +17,8 @@ func TestRemedy(t *testing.T) {
 	}{
 		{refused("WRONGPASS invalid username-password pair or user is disabled."), "password"},
 		{NotSent(refused("NOAUTH Authentication required.")), "password"},
+		{refused("ERR Protocol error: unauthenticated multibulk length"), "password"},
+		{&unknownOutcome{refused("ERR Protocol error: unauthenticated multibulk length")}, "password"},
 		{refused("ERR invalid password"), "password"},
 		{refused("ERR Client sent AUTH, but no password is set"), "password"},
 		{refused("NOPERM this user has no permissions to access one of the keys used as arguments"), "docs/operating.md"},

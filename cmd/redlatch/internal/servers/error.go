@@ -10,7 +10,7 @@ import (
 )
 
 // ErrorText returns the text of an error of s, with a remedy if one is known.
-func (s *Server) ErrorText(err error) string { return causeOf(err) + s.remedyOf(err) }
+func (s *Server) ErrorText(err error) string { return causeOf(err) + s.advice(err) }
 
 // causeOf returns the text of a server's error.
 func causeOf(err error) string {
@@ -26,7 +26,7 @@ func (c *Configuration) ErrorTexts(errs []error) string {
 		if err == nil {
 			continue
 		}
-		remedy := c.Servers[i].remedyOf(err) // a constant, which contains no text of the user
+		remedy := c.Servers[i].advice(err) // a constant, which contains no text of the user
 		if c.isPrevious {
 			remedy = strings.ReplaceAll(remedy, "--redis", "--previous")
 		}
@@ -44,7 +44,7 @@ func (c *Configuration) Style() message.Style {
 	style.Servers = c.Names()
 	style.Remedy = func(err error) string {
 		silent := c.Servers[max(0, slices.IndexFunc(c.Servers, (*Server).mightNeedTLS))] // err does not name its server
-		return strings.TrimSuffix(strings.TrimPrefix(silent.remedyOf(err), " ("), ")")
+		return strings.TrimSuffix(strings.TrimPrefix(silent.advice(err), " ("), ")")
 	}
 	return style
 }

@@ -13,13 +13,9 @@ import (
 
 // remedies maps Redis error codes to advice on which command-line flag fixes the error.
 var remedies = []struct{ code, remedy string }{
-	{"NOAUTH", "set the password with --password-file or REDLATCH_PASSWORD"},
 	{"WRONGPASS", "correct the user name in --redis, or the password: see --password-file"},
 	{"MOVED", "use the URL of a Redis Cluster: redis://host:port?cluster=true"},
 }
-
-// nestedRemedy replaces the remedy for NOAUTH in the command of another redlatch run.
-const nestedRemedy = "the outer redlatch run has removed the password from the environment: use REDLATCH_PASSWORD_FILE or --password-file"
 
 // remedyOf returns a text in parentheses that tells how to correct a server's error. It returns "" if no remedy is
 // known.
@@ -34,8 +30,8 @@ func remedyOf(err error) string {
 	if errors.As(err, &failed) && failed.Op == "dial" {
 		return " (start the server, or correct --redis)"
 	}
-	if hasCode(err, "NOAUTH") && os.Getenv("REDLATCH_VALUE") != "" {
-		return " (" + nestedRemedy + ")"
+	if hasCode(err, "NOAUTH") || hasCode(err, "ERR Protocol error: unauthenticated") {
+		return " (" + passwordRemedy() + ")"
 	}
 	for _, r := range remedies {
 		if hasCode(err, r.code) {
@@ -48,9 +44,17 @@ func remedyOf(err error) string {
 	return ""
 }
 
-// remedyOf is like the function remedyOf, for an error of s. It also suggests TLS for a server that has been silent from the
+// passwordRemedy tells how to pass a password that is missing.
+func passwordRemedy() string {
+	if nested := os.Getenv("REDLATCH_VALUE") != ""; nested {
+		return "the outer redlatch run removes passwords from the environment: use REDLATCH_PASSWORD_FILE or --password-file"
+	}
+	return "set the password with --password-file or REDLATCH_PASSWORD"
+}
+
+// advice is like remedyOf, for an error of s. It also suggests TLS for a server that has been silent from the
 // start, because some managed servers ignore a client without TLS.
-func (s *Server) remedyOf(err error) string {
+func (s *Server) advice(err error) string {
 	remedy := remedyOf(err)
 	if remedy == "" && request.Unanswered(err) && s.mightNeedTLS() {
 		return " (if the server requires TLS, use rediss://)"

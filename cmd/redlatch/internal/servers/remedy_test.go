@@ -13,11 +13,12 @@ import (
 
 // An outer run removes REDLATCH_PASSWORD, so the advice must not name that variable.
 func TestRemedyInANestedRun(t *testing.T) {
-	refusal := errors.New("NOAUTH Authentication required.")
 	for outerValue, want := range map[string]string{"": "or REDLATCH_PASSWORD)", "value": "use REDLATCH_PASSWORD_FILE"} {
 		t.Setenv("REDLATCH_VALUE", outerValue)
-		if got := remedyOf(refusal); !strings.Contains(got, want) {
-			t.Errorf("got %q, want %q", got, want)
+		for _, reply := range []string{"NOAUTH Authentication required.", "ERR Protocol error: unauthenticated multibulk length"} {
+			if got := remedyOf(errors.New(reply)); !strings.Contains(got, want) {
+				t.Errorf("%s: got %q, want %q", reply, got, want)
+			}
 		}
 	}
 }
