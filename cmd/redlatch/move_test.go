@@ -274,9 +274,23 @@ func TestPreviousJudgesEachSignedKey(t *testing.T) {
 			store(s)
 			s.wantParts(s.check(1, "a", "abc", "jbo"), `the lock "job" is held`)
 			s.deny('a', "SCAN")
-			s.wantParts(s.check(0, "a", "abc", "jbo"), "forgotten name would go unnoticed")
+			s.wantParts(s.check(0, "a", "abc", "jbo"), "forgotten name can go unnoticed")
 		})
 	}
+}
+
+// A user with the right to app:* cannot search all keys, but can search those.
+func TestPreviousWithTheRightToAPrefix(t *testing.T) {
+	s := newMoveSite(t)
+	s.set("a", "app:job", owner.NewSource("web").Retained(), time.Hour)
+	s.servers['a'].Server().SetPreHook(func(peer *miniserver.Peer, _ string, args ...string) bool {
+		denied := slices.Contains(args, "redlatch-sample")
+		if denied {
+			peer.WriteError("NOPERM this user has no permissions to access one of the keys")
+		}
+		return denied
+	})
+	s.wantParts(s.check(1, "a", "abc", "app:jbo"), `the lock "app:job" is held`, "cannot search all keys")
 }
 
 func TestBreakNamesTheServersOfASoleHolder(t *testing.T) {

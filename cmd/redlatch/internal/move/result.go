@@ -74,7 +74,7 @@ func (r Result) findings() (found []check.Finding) {
 			" on the previous servers: if other users hold permits, run the check as one of them")
 	}
 	if r.onlyNamed {
-		add(check.SeverityWarning, "this user cannot search all keys of the previous servers, so a mistyped or forgotten name would go unnoticed: "+
+		add(check.SeverityWarning, "this user cannot search all keys of the previous servers, so a mistyped or forgotten name can go unnoticed: "+
 			"check the names, or use a user with the permission +scan and the right to all keys")
 	}
 	if len(r.endless) > 0 {
@@ -113,7 +113,7 @@ func (r Result) conclusion(report *check.Report) string {
 	case !r.complete():
 		return "Do not finish the move yet: the check could not read the locks."
 	case len(r.locks) > 0:
-		return "Do not finish the move yet: wait " + roundedUp(r.wait()) + ", or until the named locks are released, and check again."
+		return "Do not finish the move yet: wait " + roundedUp(r.wait()) + ", or until the listed locks are released, and check again."
 	case report.Err() != nil:
 		return "Do not finish the move yet: there is no lock to wait for, but the report has other errors."
 	case !r.next.Rule().Plain():

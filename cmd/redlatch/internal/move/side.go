@@ -43,7 +43,13 @@ type selection struct {
 // find returns the keys that the names select on any server. It adds all locks of redlatch, so that a wrong or forgotten
 // name hides none.
 func (s *side) find(ctx context.Context, names []string) (found selection) {
-	found.keys, found.partial = s.signed(ctx)
+	found.keys, found.partial = s.signed(ctx, "")
+	if found.partial { // the user may have the right to a part of the keys, such as app:*
+		for _, prefix := range firstSegments(names) {
+			keys, _ := s.signed(ctx, prefix)
+			found.keys = append(found.keys, keys...)
+		}
+	}
 	for _, name := range names {
 		var keys []string
 		var denied bool
@@ -81,10 +87,20 @@ func (s *side) scan(ctx context.Context, prefix string) (keys []string) {
 	return keys
 }
 
-// signed returns the keys whose values come from redlatch, and whether a server has refused the search.
-func (s *side) signed(ctx context.Context) (keys []string, refused bool) {
+// firstSegments returns the different beginnings of the names, up to the first colon.
+func firstSegments(names []string) (segments []string) {
+	for _, name := range names {
+		if first, _, found := strings.Cut(name, ":"); found && !slices.Contains(segments, first+":") {
+			segments = append(segments, first+":")
+		}
+	}
+	return segments
+}
+
+// signed returns the keys with the prefix whose values come from redlatch, and whether a server has refused the search.
+func (s *side) signed(ctx context.Context, prefix string) (keys []string, refused bool) {
 	return s.search(ctx, pool.ErrUnsupported, func(ctx context.Context, server *servers.Server, timeout time.Duration) ([]string, error) {
-		entries, err := status.ScanSigned(ctx, server, timeout)
+		entries, err := status.ScanSigned(ctx, server, timeout, prefix)
 		return slices.DeleteFunc(slices.Collect(maps.Keys(entries)), survey.IsHelperKey), err
 	})
 }

@@ -100,9 +100,9 @@ func Scan(ctx context.Context, s *servers.Server, timeout time.Duration, prefix 
 	})
 }
 
-// ScanSigned returns the keys of one server whose values come from redlatch. The timeout applies to each reply.
-func ScanSigned(ctx context.Context, s *servers.Server, timeout time.Duration) (survey.Scan, error) {
-	return scan(ctx, s, timeout, "", func(page []pool.Entry) []pool.Entry {
+// ScanSigned is like Scan, but returns only the keys whose values come from redlatch.
+func ScanSigned(ctx context.Context, s *servers.Server, timeout time.Duration, prefix string) (survey.Scan, error) {
+	return scan(ctx, s, timeout, prefix, func(page []pool.Entry) []pool.Entry {
 		return slices.DeleteFunc(page, func(e pool.Entry) bool { return !hasSign(e.Value) })
 	})
 }
