@@ -17,9 +17,8 @@ import (
 )
 
 const (
-	// After a job, its key is retained for maxAfterJob, or for the duration of Once if that is shorter. A standby polls
+	// After a job, its key is retained for config.MaxAfterJob, or for the duration of Once if that is shorter. A standby polls
 	// pollsAfterJob times in that time. Replicas must agree on it, so it depends on no option.
-	maxAfterJob   = config.MaxAfterJob
 	pollsAfterJob = 4
 
 	// The pause between two polls is also at most 1/pauseShare of the time so far, so that the standbys of a short job return soon.
@@ -204,7 +203,7 @@ func (s *standby) retention() time.Duration {
 }
 
 // afterJob returns how long the key of a job is retained at least, so that each standby sees it.
-func (s *standby) afterJob() time.Duration { return min(s.mutex.terms.MinHold, maxAfterJob) }
+func (s *standby) afterJob() time.Duration { return min(s.mutex.terms.MinHold, config.MaxAfterJob) }
 
 // elapsed returns the time since the call began.
 func (s *standby) elapsed() time.Duration { return s.mutex.terms.Machine.Now().Sub(s.called) }

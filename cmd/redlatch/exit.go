@@ -24,7 +24,7 @@ const (
 const runStatuses = `Exit status:
 
 Redlatch returns the exit status of the command, or 128 plus the number of the
-signal that has ended it. If redlatch itself fails, the exit status is
+signal that has cut it short. If redlatch itself fails, the exit status is
 
       1    another client holds the lock, with -n or -w; -E changes this status
      64    invalid flags or arguments, or NAME is a key that is not a lock

@@ -208,7 +208,7 @@ func TestManual(t *testing.T) {
 		if want && name != "" && !strings.Contains(string(text), `\fB--node-timeout\fP`) {
 			t.Errorf("the page of redlatch%s does not list --node-timeout", name)
 		}
-		if name == "-run" && !strings.Contains(string(text), "124    the command was ended after --max-hold") {
+		if name == "-run" && !strings.Contains(string(text), "124    the command, or a process that it has left") {
 			t.Errorf("the page of redlatch run does not list the exit statuses:\n%s", text)
 		}
 	}

@@ -181,7 +181,7 @@ func (f *runFlags) config(name string, arguments []string) (hold.Config, error) 
 		Name: name, Permits: f.permits, Command: command, Environment: withoutPasswords(os.Environ()), Wait: wait, Expiry: time.Duration(f.expiry), Grace: time.Duration(f.grace),
 		Options: options, MinHold: time.Duration(f.minHold),
 		MaxHold: time.Duration(f.maxHold), StartDelay: time.Duration(f.delay), NoFence: f.noFence || f.shared, Shared: f.shared,
-		Once:     time.Duration(f.once),
+		Once: time.Duration(f.once), LeavesProcesses: isOn(f.flags, "close"),
 		Watchdog: helper(self, job.WatchdogName),
 		Witness:  func() *exec.Cmd { return helper(self, job.WitnessName) },
 	}, nil

@@ -21,19 +21,20 @@ The flags of flock(1) work too, but long flags cannot be abbreviated.
     --timeout              the same as -w; -w 0 means -n
     -x, -e, --exclusive    the default; overrides an earlier -s
     -c                     takes one text; uses $SHELL only if that is bash
-    -o, --close            no effect: the command never inherits the lock
+    -o, --close            if the command exits by itself, its other processes
+                           continue without the lock
     -u, --unlock           rejected: use redlatch break
     -F, --no-fork          rejected: redlatch must keep renewing the lock
     a file descriptor      rejected: move the commands into a script or -c
-    "$0" as the name       rejected if relative: use a fixed name`
+    "$0" as the name       use a fixed name; a path such as ./job is rejected`
 
 // flockSpellings maps long names of flock(1) to those of redlatch run.
 var flockSpellings = map[string]string{"nb": "nonblock", "nonblocking": "nonblock", "timeout": "wait"}
 
-// flockSwitches are the flags of flock(1) that have no counterpart.
+// flockSwitches are the flags of flock(1) that the help of redlatch run does not list.
 var flockSwitches = []struct {
 	name, shorthand string
-	refusal         string // empty if the flag describes what redlatch run does anyway
+	refusal         string // empty if redlatch run accepts the flag
 }{
 	{"exclusive", "x", ""},
 	{"e", "e", ""}, // a flag cannot have two shorthands
@@ -63,19 +64,21 @@ func addFlockFlags(flags *pflag.FlagSet, shared *bool) {
 
 // checkFlockFlags returns a *usageError if a flag of flock(1) asks for something that redlatch cannot do.
 func checkFlockFlags(flags *pflag.FlagSet, permits int) error {
-	isSet := func(name string) bool {
-		set, _ := flags.GetBool(name)
-		return set
-	}
 	for _, s := range flockSwitches {
-		if s.refusal != "" && isSet(s.name) {
+		if s.refusal != "" && isOn(flags, s.name) {
 			return usageErrorf("-%s, --%s: %s", s.shorthand, s.name, s.refusal)
 		}
 	}
-	if permits > 1 && (isSet("exclusive") || isSet("e")) {
+	if permits > 1 && (isOn(flags, "exclusive") || isOn(flags, "e")) {
 		return usageErrorf("--exclusive cannot be combined with --permits %d: leave out one of them", permits)
 	}
 	return nil
+}
+
+// isOn reports whether a switch of flock(1) is on.
+func isOn(flags *pflag.FlagSet, name string) bool {
+	on, _ := flags.GetBool(name)
+	return on
 }
 
 // isDescriptor reports whether flock(1) would take the argument for a file descriptor if no command follows.

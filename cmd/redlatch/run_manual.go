@@ -25,13 +25,15 @@ other systems, they are only the command's own group.
 
 If the command exits by itself, its remaining processes keep the lock until they
 end, as with flock(1). After --grace, redlatch names one of them on stderr. Only
---max-hold limits that wait, so stop your helpers before the script exits.
+--max-hold limits that wait, so stop your helpers before the script exits. With
+-o, they continue without the lock instead.
 
 Those processes might be part of the work. If --max-hold or a loss ends them,
 the status is therefore 124 or 75. If a signal interrupts them after a success,
 the status is 128 plus its number. The command's success still counts for
 --min-hold. It also counts for --once, except after a signal. After a loss,
-redlatch can record the success only if the lock is free again.
+redlatch acquires the lock again to record the success. That fails if another
+client is faster, or if the servers are away for longer than --expiry.
 
 The environment of the command contains these variables:
 
@@ -58,12 +60,12 @@ USR2 to the command's own process. Without a terminal, HUP asks for a reload, so
 it too goes only to the command's own process. With a terminal, HUP goes to all.
 Redlatch drops the immediate copy of a signal that timeout(1) sends.
 
-When a signal has ended the command, its other processes have the time of
+If the command ends after a signal, its other processes have the time of
 --grace to end by themselves. Then they receive SIGTERM, and SIGKILL after
-another --grace. After a SIGTERM, redlatch first waits for the processes that
-ran at that time, until the lock is lost or --max-hold has passed. In a systemd
-unit, set KillMode=mixed, or the processes receive SIGTERM from both systemd and
-redlatch.
+another --grace. A status of 0 then becomes 128 plus the number of the signal.
+After a SIGTERM, redlatch first waits for the processes that ran at that time,
+until the lock is lost or --max-hold has passed. In a systemd unit, set
+KillMode=mixed, or the processes receive SIGTERM from both systemd and redlatch.
 
 The terminal:
 
@@ -83,7 +85,7 @@ Processes that redlatch cannot end:
 If the command exits by itself, a daemon that has called setsid continues
 without the lock. But if a signal, a loss or --max-hold stops the command,
 redlatch also ends its processes in other sessions. That includes both a step
-below su -c and a daemon.
+below su -c and a daemon, but not a daemon that a trap starts afterwards.
 
 A job behind a client such as docker exec, kubectl exec or ssh outlives that
 client. Run redlatch on the far side instead.

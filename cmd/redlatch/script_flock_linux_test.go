@@ -69,6 +69,19 @@ outer:
 	+$(LOCKED)
 `
 
+// With -o, the processes that a script leaves continue, and the next holder does not wait for them.
+func TestCloseBesideFlock(t *testing.T) {
+	for _, lock := range []string{"flock -o lock", "$redlatch run -o --grace 0 job", "$redlatch run -o --grace 0 --once 1 job"} {
+		t.Run(lock, func(t *testing.T) {
+			t.Parallel()
+			test := scriptTest{script: `sleep 700 &`, want: outcome{daemons: 1}}
+			if got := test.play(t, lock); got != test.want {
+				t.Errorf("got %+v, want %+v", got, test.want)
+			}
+		})
+	}
+}
+
 func TestScriptsBesideFlock(t *testing.T) {
 	for _, test := range scriptTests {
 		for name, lock := range map[string]string{"flock": "flock lock", "redlatch": "$redlatch run --grace 60 --expiry 200 job"} {

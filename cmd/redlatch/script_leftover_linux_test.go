@@ -258,7 +258,7 @@ func TestLossAfterTheScript(t *testing.T) {
 			t.Run(retention+" "+exit, func(t *testing.T) {
 				t.Parallel()
 				h := newHost(t, map[string]string{"script": "sleep 600 & " + exit})
-				h.start(`$redlatch run ` + retention + ` --grace 0.1 job sh script 2>stderr; echo $? >status`)
+				h.start(`$redlatch run ` + retention + ` --expiry 9 --grace 0.1 job sh script 2>stderr; echo $? >status`)
 				h.await("the message", func() bool { return h.read("stderr") != "" })
 				h.server.Del("job")
 				got := h.summary()
@@ -272,11 +272,50 @@ func TestLossAfterTheScript(t *testing.T) {
 	}
 }
 
+// A standby polls, so the success must be recorded before a slow leftover has ended.
+func TestRetentionBeforeTheEndOfALeftover(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, map[string]string{"script": "trap '' TERM; (" + untilScriptEnds + "sleep 0.5; touch ready; exec sleep 600) &"})
+	h.start(`$redlatch run --once 1h --grace 10 --expiry 24 job sh script 2>stderr; echo $? >status`)
+	h.awaitFile("ready")
+	h.server.Del("job")
+	h.await("the retained lock", h.retained)
+	h.signalAll("sleep 600", syscall.SIGKILL) // fails if the grace has already ended
+	if got := h.summary(); h.number("status") != statusLost || !h.retained() {
+		t.Error(got)
+	}
+}
+
+// If the lock is lost in an outage, the success is recorded when the server returns.
+func TestRetentionAfterAnOutage(t *testing.T) {
+	t.Parallel()
+	onShortLock(t, func(seconds int) (bool, string) {
+		h := newHost(t, map[string]string{"script": "sleep 600 &"})
+		h.start(fmt.Sprintf(`$redlatch run --min-hold 1h --grace 0 --expiry %d job sh script 2>stderr; echo $? >status`, seconds+3))
+		h.await("the message", func() bool { return h.read("stderr") != "" })
+		h.server.SetError("LOADING the server is away")
+		h.await("the end of the leftover", func() bool { return h.steps() == 0 })
+		h.server.SetError("")
+		got := h.summary()
+		return h.number("status") == statusLost && h.retained(), got
+	})
+}
+
+// A script can handle a signal, and then exit with 0. If redlatch ends its leftover, the run still does not succeed.
+func TestLeftoverAfterAHandledSignal(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, map[string]string{"script": "trap over=yes QUIT; kill -QUIT $PPID; until [ $over ]; do :; done; sleep 600 &"})
+	h.start(`$redlatch run --grace 0.1 job sh script 2>stderr; echo $? >status`)
+	if got := h.summary(); h.number("status") != statusAfter(syscall.SIGQUIT) || h.steps() > 0 {
+		t.Error(got)
+	}
+}
+
 // If another client has the lock after the loss, the success cannot be recorded, and redlatch says so.
 func TestRivalAfterTheScript(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, map[string]string{"script": "sleep 600 &"})
-	h.start(`$redlatch run --min-hold 1h --grace 0.1 job sh script 2>stderr; echo $? >status`)
+	h.start(`$redlatch run --min-hold 1h --expiry 9 --grace 0.1 job sh script 2>stderr; echo $? >status`)
 	h.await("the message", func() bool { return h.read("stderr") != "" })
 	h.server.Set("job", "rival")
 	got := h.summary()

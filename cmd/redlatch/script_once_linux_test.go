@@ -99,3 +99,11 @@ func TestOnceWithASignalAfterTheSuccess(t *testing.T) {
 	h.start(runOnce)
 	h.wantStatus(statusLost)
 }
+
+// After the script's exit, a SIGHUP without a terminal reaches no process, so the job is complete.
+func TestOnceWithAReloadAfterTheSuccess(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, map[string]string{"script": "(until [ -s stderr ]; do sleep 0.01; done; kill -HUP $PPID; sleep 0.5) &"})
+	h.start(`$redlatch run --once 1h --grace 0 job sh script 2>stderr; echo $? >status`)
+	h.wantStatus(0)
+}

@@ -23,7 +23,7 @@ var sessionEndings = map[string]func(*host){
 // startWithID starts a run of the given command, and writes its ID to the file "pid".
 func (h *host) startWithID(command string) {
 	h.Helper()
-	h.start(`ulimit -c 0; (echo $BASHPID >pid; exec $redlatch run --grace 0.1 job ` + command + ` 2>stderr); echo $? >status`)
+	h.start(`ulimit -c 0; (echo $BASHPID >pid; exec $redlatch run --expiry 9 --grace 0.1 job ` + command + ` 2>stderr); echo $? >status`)
 }
 
 // wantNoStepAfterTheRun checks that the steps have ended with the run, or soon after a run that was killed.
@@ -43,7 +43,7 @@ func TestStepBelowSu(t *testing.T) {
 		"in a running script":  `./su 'sleep 600; true'; true`,
 		"after a success":      `./su 'sleep 600; true' &`,
 		"that ignores SIGTERM": `./su 'trap "" TERM; sleep 600; true'; true`,
-		"below the real su":    `su nobody -s /bin/sh -c 'sleep 600; true'; true`,
+		"below the real su":    `su daemon -s /bin/sh -c 'sleep 600; true'; true`,
 	}
 	for name, script := range scripts {
 		for ending, end := range sessionEndings {
@@ -52,7 +52,7 @@ func TestStepBelowSu(t *testing.T) {
 			}
 			t.Run(name+" "+ending, func(t *testing.T) {
 				t.Parallel()
-				if name == "below the real su" && exec.Command("su", "nobody", "-s", "/bin/sh", "-c", "true").Run() != nil {
+				if name == "below the real su" && exec.Command("su", "daemon", "-s", "/bin/sh", "-c", "true").Run() != nil {
 					t.Skip("this user cannot use su")
 				}
 				h := newHost(t, map[string]string{"script": script, "su": likeSu})
@@ -115,4 +115,32 @@ func TestDaemonOfAnotherUserAfterSIGTERM(t *testing.T) {
 	syscall.Kill(h.number("pid"), syscall.SIGTERM)
 	h.wantNoStepAfterTheRun()
 	wantFree(t, h.server, "job")
+}
+
+// A cold backup restarts its service in a trap. That daemon is younger than the signal, and survives.
+func TestDaemonOfATrap(t *testing.T) {
+	const restart = `setsid -f sh -c 'touch detached; exec sleep 700'; until [ -e detached ]; do sleep 0.01; done`
+	for _, ending := range []string{"SIGTERM", "SIGQUIT", "loss"} {
+		t.Run(ending, func(t *testing.T) {
+			t.Parallel()
+			const script = `trap '. ./restart; exit 3' TERM QUIT; touch ready; while :; do :; done`
+			h := newHost(t, map[string]string{"script": script, "restart": restart})
+			h.start(`(echo $BASHPID >pid; exec $redlatch run --grace 5 --expiry 12 job sh script 2>stderr); echo $? >status`)
+			h.awaitFile("ready")
+			sessionEndings[ending](h)
+			h.number("status")
+			h.await("the daemon", func() bool { return h.running("sleep 700") == 1 })
+		})
+	}
+}
+
+// If a signal of another process kills su, redlatch ends the step.
+func TestSuIsKilled(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, map[string]string{"su": likeSu})
+	h.startWithID(`./su 'sleep 600 & kill -KILL $PPID; wait'`)
+	h.await("the end of the run", func() bool { return h.read("status") != "" })
+	if h.running("sleep 600") > 0 {
+		t.Errorf("%s and the processes %v, want no step", h.summary(), h.processes())
+	}
 }

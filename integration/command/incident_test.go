@@ -90,7 +90,7 @@ func TestStuckLockOnThreeServers(t *testing.T) {
 		operator{t, strings.Join(addresses, ",")}.findAndBreak(func(name, value string) error {
 			return errors.Join(clients[0].Set(t.Context(), name, value, time.Hour).Err(), clients[1].Set(t.Context(), name, value, time.Hour).Err())
 		})
-		operator{t, strings.Join([]string{addresses[0], addresses[1], hung.Addr()}, ",")}.until("\napp:999 ", "list")
+		operator{t, strings.Join([]string{addresses[0], addresses[1], hung.Addr()}, ",")}.until("\napp:999 ", "list", "app:")
 	})
 }
 

@@ -46,6 +46,8 @@ type Config struct {
 	NoFence    bool          // do not ask for a fencing token
 	Shared     bool          // hold the lock as a reader; requires NoFence
 
+	LeavesProcesses bool // if the command exits by itself, its other processes continue without the lock
+
 	Signals  <-chan os.Signal // the signals that Run forwards to the command
 	Watchdog *exec.Cmd        // starts the watchdog process, which must call job.Watch
 	Witness  func() *exec.Cmd // returns a new command that calls job.Witness
@@ -59,8 +61,8 @@ type Result struct {
 	Status   syscall.WaitStatus
 	Finished bool // the command has exited by itself under the lock; also set beside an error
 
-	// LateSignal is the signal that Run has forwarded to processes that had outlived the finished command, or 0. Those processes
-	// might have been part of the work.
+	// LateSignal is the signal that has interrupted processes that had outlived the command, or has made Run end them. Those
+	// processes might have been part of the work. LateSignal is 0 if that has not happened.
 	LateSignal syscall.Signal
 
 	// Interrupted means that the caller's script should stop, for one of these reasons: SIGINT has killed the command, the
@@ -154,7 +156,7 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 		releaseUnfinished(held)
 		err = context.Cause(ctx)
 	default:
-		r := &run{Config: c, locker: locker, lock: held, extended: extended, retainUntil: c.retainUntil(w.start)}
+		r := &run{Config: c, lock: held, extended: extended, retainUntil: c.retainUntil(w.start)}
 		result, err = r.complete(p)
 		if r.job != nil {
 			defer r.job.SignalPeers() // after the pending releases

@@ -2,13 +2,7 @@
 
 package hold
 
-import (
-	"context"
-	"time"
-
-	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/internal/config"
-)
+import "github.com/redlatch/redlatch"
 
 // release releases the lock, and returns the error that Run must return. Its argument is the result of r.run. If all
 // processes have finished, a lost lock or a failed release only causes a warning, because they did their work while the
@@ -30,8 +24,9 @@ func (r *run) release(err error) error {
 	if released != nil && !explained {
 		r.printf("warning: %v", r.Servers.Explain(released))
 	}
-	if lost && r.finished && !failed {
-		r.retainAfterLoss()
+	if lost {
+		r.beginRetention()
+		r.awaitRetention()
 	}
 	switch {
 	case err != nil:
@@ -50,21 +45,4 @@ func (r *run) release(err error) error {
 func releaseUnfinished(lock *redlatch.Held) error {
 	held := lock.Context()
 	return redlatch.FromContext(held).Unlock(held)
-}
-
-// retainAfterLoss records the success of a command whose lock was lost afterwards, so that no other host repeats the command.
-// It acquires the lock again only to retain it. No work runs under that lock, so it needs no protection after a restart.
-func (r *run) retainAfterLoss() {
-	rest := max(time.Until(r.retainUntil), min(r.Once, config.MaxAfterJob))
-	if rest <= 0 {
-		return
-	}
-	held, err := r.locker.Hold(context.Background(), r.Name, redlatch.WithMinHold(rest), redlatch.WithRestartGuard(0),
-		redlatch.WithExpiry(r.Expiry), redlatch.WithPermits(max(r.Permits, 1)), redlatch.WithMaxWait(closeTimeout))
-	if err == nil {
-		err = held.Release()
-	}
-	if err != nil {
-		r.printf("warning: the command has succeeded, but another host might repeat it: %v", r.Servers.Explain(err))
-	}
 }

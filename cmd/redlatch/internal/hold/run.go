@@ -21,7 +21,6 @@ import (
 // A run is a command that runs while the lock is held.
 type run struct {
 	Config
-	locker      *redlatch.Locker
 	lock        *redlatch.Held
 	retainUntil time.Time             // the end of MinHold or Once
 	extended    <-chan struct{}       // receives a message when the lock was extended
@@ -37,6 +36,7 @@ type run struct {
 	interrupted bool // redlatch has received SIGINT after the command's end
 
 	lateSignal syscall.Signal // see Result.LateSignal
+	retention  *retention     // nil before beginRetention has found work
 }
 
 // complete runs the command, and releases the lock.

@@ -21,11 +21,14 @@ func (s *supervisor) search() (events []event) {
 	rest := min(3*time.Since(start), longestRest)
 	s.poll = time.After(max(s.polls.next(), rest))
 
-	if s.state == outliving && s.lock.Context().Err() != nil { // if redlatch was stopped, the watchdog has killed the keeper
+	switch {
+	case s.state != outliving:
+		s.keeper = ""
+	case s.LeavesProcesses:
+		return []event{gone}
+	case s.lock.Context().Err() != nil: // if redlatch was stopped, the watchdog has killed the keeper
 		return []event{lost}
-	}
-	s.keeper = ""
-	if s.state == outliving {
+	default:
 		s.keeper = survey.Keeper
 		s.announceKeeper()
 	}

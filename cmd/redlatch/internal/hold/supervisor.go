@@ -25,12 +25,13 @@ type supervisor struct {
 	probes backoff
 	warned bool // the user knows that redlatch cannot kill a process
 
-	signalled  bool      // the command has received a signal, so its exit may have left work undone
-	cutShort   bool      // redlatch has ended the command itself
-	keeper     string    // a process that keeps the lock in the states settling and outliving
-	announceAt time.Time // when to tell the user about the keeper; zero afterwards
-	leftover   string    // a process that has outlived the command, and that redlatch has ended
-	daemon     string    // a process that outlives the lock
+	signalled  bool           // the command has received a signal, so its exit may have left work undone
+	lastSignal syscall.Signal // the last one that redlatch has forwarded to all processes
+	cutShort   bool           // redlatch has ended the command itself
+	keeper     string         // a process that keeps the lock in the states settling and outliving
+	announceAt time.Time      // when to tell the user about the keeper; zero afterwards
+	leftover   string         // a process that has outlived the command, and that redlatch has ended
+	daemon     string         // a process that outlives the lock
 }
 
 // supervise returns when all processes of the job have ended, except for daemons of other users.
@@ -85,7 +86,9 @@ func (s *supervisor) recordExit() []event {
 	if !s.finished || s.signalled {
 		return []event{exited}
 	}
-	s.keeper = s.job.Finish().Keeper
+	if remaining := s.job.SpareDaemons(); !s.LeavesProcesses {
+		s.keeper = remaining.Keeper
+	}
 	s.announceAt = time.Now().Add(s.Grace)
 	if s.Once > 0 && s.job.Status().ExitStatus() == 0 {
 		return []event{claimed, completed, exited}
@@ -111,11 +114,11 @@ func (s *supervisor) enter(next state, cause event) {
 	case draining:
 		s.job.Terminate()
 	case lingering:
-		s.job.BeginStop()
+		s.job.ClaimOrphans()
 		s.timer = time.After(s.Grace)
 	case ending:
 		s.end()
-		s.cutOff = s.leftover != "" && (cause == lost || cause == overdue)
+		s.recordCut(cause)
 	case killing:
 		s.job.KillKnown()
 		s.probe = time.After(KillMargin) // the warning explains why a process survives
@@ -128,7 +131,6 @@ const signalLag = 100 * time.Millisecond
 
 // end implements the beginning of the state ending.
 func (s *supervisor) end() {
-	s.job.BeginStop()
 	s.cutShort = !s.job.Reap() // before the SIGKILL, whose victims Leftover must still find
 	kill := s.scheduleKill()
 	s.timer = time.After(time.Until(kill))
@@ -138,6 +140,20 @@ func (s *supervisor) end() {
 	if time.Now().Before(kill) {
 		s.job.Terminate()
 		s.job.Resume()
+	}
+}
+
+// recordCut notes the consequences if the given event has made redlatch end a leftover, which might have been part of the work.
+func (s *supervisor) recordCut(cause event) {
+	switch {
+	case s.leftover == "":
+	case cause == lost:
+		s.cutOff = true
+		s.beginRetention() // at once, because a standby is about to find the lock free
+	case cause == overdue:
+		s.cutOff = true
+	default:
+		s.lateSignal = s.lastSignal
 	}
 }
 
@@ -151,13 +167,15 @@ func (s *supervisor) scheduleKill() time.Time {
 
 // receive handles a signal for redlatch, and returns the resulting events.
 func (s *supervisor) receive(received syscall.Signal) []event {
-	if s.state == running || s.state == settling || s.state == outliving || s.state == lingering {
-		s.stopped = true
-	}
 	if received == syscall.SIGHUP && !s.job.HasTerminal() { // a daemon's signal to reload, which would kill its workers
+		s.stopped = s.stopped || s.state == running || s.state == settling
 		s.job.Reload()
 		return nil
 	}
+	if s.state == running || s.state == settling || s.state == outliving || s.state == lingering {
+		s.stopped = true
+	}
+	s.lastSignal = received
 	if s.keeper != "" {
 		s.lateSignal = received
 	}

@@ -17,19 +17,19 @@ import (
 // value has no processes. A family is not safe for concurrent use.
 //
 // Both a daemon and a step below su -c have a session of their own, but the step has a parent in the job that waits for it.
-// A signal can end that parent first. So once the job is stopping, an orphan in another session counts as a step, unless
-// it was already a daemon of the finished program.
+// A signal can end that parent, so the search for a signal claims the sessions of all orphans too. After such a search, or
+// after the program has finished, the other searches spare each new orphan as a daemon. A trap can thus restart a service.
 type family struct {
 	group       int // the program's process group, or 0 before the program's start and after the group's end
 	session     int
 	parentGroup int // the process group of the job's parent, which never belongs to the job
 	mark        int // inherited by each process: see startMarked
 
-	finished bool // see Job.Finish
-	stopping bool // see Job.BeginStop
+	sparing bool // the searches spare daemons
 
 	older   map[int]bool      // the IDs of the session's processes and groups before the program's start; nil in the watchdog
 	foreign map[int]bool      // the sessions that are older than the job, or belong to daemons; nil in the watchdog
+	claimed map[int]bool      // the other sessions that a claim has found
 	seen    map[identity]bool // the processes that the last search has found
 }
 
@@ -55,7 +55,7 @@ var ownMark = sync.OnceValue(func() int { return 1<<30 + rand.N(1<<30) })
 
 // ownFamily returns the family of this process's job, before the program's start.
 func ownFamily() family {
-	return family{session: ownSession(), parentGroup: ownGroup(), mark: ownMark()}
+	return family{claimed: make(map[int]bool), session: ownSession(), parentGroup: ownGroup(), mark: ownMark()}
 }
 
 func ownSession() int {
@@ -63,8 +63,16 @@ func ownSession() int {
 	return session
 }
 
-// groups returns the process groups of f that still have a process.
-func (f *family) groups() []group { return f.groupsAmong(processIDs()) }
+// A purpose tells a search how to treat the orphans in other sessions.
+type purpose int
+
+const (
+	observe purpose = iota + 1 // they do not count, unless an earlier search has claimed their session
+	claim                      // they count, unless an earlier search has spared their session
+)
+
+// groups returns the process groups of f that a signal must reach.
+func (f *family) groups() []group { return f.groupsAmong(processIDs(), claim) }
 
 // programGroup returns the program's process group. If that group is empty, f forgets it, because the system can reuse
 // the ID.

@@ -42,7 +42,7 @@ func (f *family) recordOlder() {
 
 // groupsAmong returns the process groups of f that still have one of the listed processes, ordered by their IDs. Without
 // a usable /proc, it finds only the program's group.
-func (f *family) groupsAmong(listed []int) (groups []group) {
+func (f *family) groupsAmong(listed []int, why purpose) (groups []group) {
 	program := f.programGroup()
 	if f.mark == 0 {
 		return program
@@ -50,7 +50,7 @@ func (f *family) groupsAmong(listed []int) (groups []group) {
 	groupOf := make(map[int]int)
 	living := make(map[int][]process)
 	programVisible := false
-	for _, p := range f.membersAmong(listed) {
+	for _, p := range f.membersAmong(listed, why) {
 		groupOf[p.pid] = p.group
 		programVisible = programVisible || p.group == f.group
 		if !p.gone {

@@ -20,4 +20,4 @@ func processesOf(int) []process { return nil }
 func hasPrivateSignals(int) bool { return false }
 
 // groupsAmong returns the program's group if it still has a process.
-func (f *family) groupsAmong([]int) []group { return f.programGroup() }
+func (f *family) groupsAmong([]int, purpose) []group { return f.programGroup() }

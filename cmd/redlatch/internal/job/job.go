@@ -65,7 +65,7 @@ func Start(ctx context.Context, cmd *exec.Cmd, witness WitnessConfig) (*Job, err
 		err := j.start(cmd)
 		started <- err
 		if err == nil {
-			j.follow(ctx, children, j.forProgram)
+			j.follow(ctx, children)
 		}
 	}()
 	if err := <-started; err != nil {
@@ -91,7 +91,8 @@ func (j *Job) start(cmd *exec.Cmd) error {
 }
 
 // follow reacts to the program's stops and its end, and to the terminal, until Close is called.
-func (j *Job) follow(ctx context.Context, children, forProgram <-chan os.Signal) {
+func (j *Job) follow(ctx context.Context, children <-chan os.Signal) {
+	forProgram := j.forProgram
 	for {
 		select {
 		case <-children:
@@ -153,16 +154,20 @@ func (j *Job) HasEnded() bool {
 // ended.
 func (j *Job) Status() syscall.WaitStatus { return j.status }
 
-// Finish declares that the program has exited by itself, without a signal. From now on, the searches let its daemons go: a
-// later signal spares them. Finish returns the result of the first such search.
-func (j *Job) Finish() Survey {
-	j.family.finished = true
+// SpareDaemons lets the orphans in other sessions go, so that no later signal reaches them: see [family]. Call it when the
+// program has finished. It returns the result of Poll.
+func (j *Job) SpareDaemons() Survey {
+	j.family.sparing = true
 	return j.Poll()
 }
 
-// BeginStop declares that the job is to end before it has finished. From now on, its orphans in other sessions belong to
-// it: see [family]. Signal and Terminate call BeginStop.
-func (j *Job) BeginStop() { j.family.stopping = true }
+// ClaimOrphans makes the orphans in other sessions a part of the job, unless SpareDaemons or a signal has already decided
+// about them. Call it when a signal has ended the program.
+func (j *Job) ClaimOrphans() {
+	if !j.family.sparing {
+		j.search(processIDs(), claim)
+	}
+}
 
 // HasTerminal reports whether this process had a terminal when the program started.
 func (j *Job) HasTerminal() bool { return j.control.terminal != nil }

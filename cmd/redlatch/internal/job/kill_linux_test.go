@@ -65,9 +65,9 @@ func TestWatchdogSparesReusedID(t *testing.T) {
 		return cmd
 	}
 	known, reused := sleeper(syscall.SysProcAttr{Setpgid: true}), sleeper(syscall.SysProcAttr{Setsid: true})
-	const noGroup, noDeadline, noMark, finished = 0, 0, 0, false
+	const noGroup, noDeadline, noMark, sparing = 0, 0, 0, false
 	session := ownSession()
-	Watch(strings.NewReader(fmt.Sprintln(noGroup, noDeadline, session, ownGroup(), noMark, finished, reused.Process.Pid, session, known.Process.Pid, session)))
+	Watch(strings.NewReader(fmt.Sprintln(noGroup, noDeadline, session, ownGroup(), noMark, sparing, reused.Process.Pid, session, known.Process.Pid, session)))
 	for cmd, want := range map[*exec.Cmd]string{known: "signal: killed", reused: "signal: terminated"} {
 		cmd.Process.Signal(syscall.SIGTERM)
 		if got := fmt.Sprint(cmd.Wait()); got != want {

@@ -7,22 +7,28 @@ import (
 )
 
 // membersAmong returns those of the listed processes that belong to f, and updates what f remembers.
-func (f *family) membersAmong(listed []int) []process {
+func (f *family) membersAmong(listed []int, why purpose) []process {
 	sessions := bySession(listed)
-	maps.DeleteFunc(f.foreign, func(session int, _ bool) bool { return sessions[session] == nil }) // the system reuses the ID
+	hasEnded := func(session int, _ bool) bool { return sessions[session] == nil } // the system can reuse the ID
+	maps.DeleteFunc(f.foreign, hasEnded)
+	maps.DeleteFunc(f.claimed, hasEnded)
 	var candidates []process
 	for session, pids := range sessions {
 		if !f.foreign[session] {
 			candidates = append(candidates, readProcesses(pids)...)
 		}
 	}
-	found := f.gather(slices.DeleteFunc(candidates, f.excludes))
+	found := f.gather(slices.DeleteFunc(candidates, f.excludes), why)
 
 	f.seen = make(map[identity]bool)
 	for _, p := range found.members {
-		f.seen[p.identity] = p.session == f.session || f.stopping // until then, a starting daemon looks like a step
+		f.seen[p.identity] = true
 	}
-	if f.finished && !f.stopping {
+	switch {
+	case why == claim:
+		maps.Copy(f.claimed, found.sessions)
+		f.sparing = true
+	case f.sparing:
 		for session := range sessions {
 			f.foreign[session] = session != f.session && !found.sessions[session]
 		}
@@ -43,7 +49,7 @@ type gathering struct {
 }
 
 // gather returns the members among the candidates.
-func (f *family) gather(candidates []process) gathering {
+func (f *family) gather(candidates []process, why purpose) gathering {
 	g := gathering{pids: make(map[int]bool), groups: map[int]bool{f.group: true}, sessions: make(map[int]bool)}
 	add := func(belongs func(process) bool) {
 		candidates = slices.DeleteFunc(candidates, func(p process) bool {
@@ -58,7 +64,7 @@ func (f *family) gather(candidates []process) gathering {
 	related := func(p process) bool {
 		return g.pids[p.parent] || g.groups[p.group] || p.session != f.session && g.sessions[p.session]
 	}
-	add(func(p process) bool { return related(p) || f.recognizes(p) })
+	add(func(p process) bool { return related(p) || f.recognizes(p, why) })
 	for before := 0; before < len(g.members); {
 		before = len(g.members)
 		add(related)
@@ -69,18 +75,16 @@ func (f *family) gather(candidates []process) gathering {
 // recognizes reports whether p is a member even without a relative in f. A process has another mark, or none, below a nested
 // job or a program that resets the limits, such as su. It then counts if the last search has found it, or if this process
 // has adopted it.
-func (f *family) recognizes(p process) bool {
+func (f *family) recognizes(p process, why purpose) bool {
 	adopted := p.parent == os.Getpid() && !f.older[p.group]
 	switch {
 	case p.session == f.session:
 		return adopted || f.seen[p.identity] || readMark(p.pid) == f.mark
-	case !f.stopping:
-		return false
-	case f.seen[p.identity]:
+	case f.claimed[p.session]:
 		return true
-	case p.protected(): // the daemon of another user would keep the lock for ever
+	case why != claim, p.protected(): // the daemon of another user would keep the lock for ever
 		return false
-	case f.finished: // the daemons of the program have passed the mark on to their new sessions
+	case f.sparing: // a spared daemon passes the mark on to its new sessions
 		return adopted
 	}
 	return adopted || readMark(p.pid) == f.mark

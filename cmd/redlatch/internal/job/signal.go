@@ -24,7 +24,6 @@ type signals struct {
 
 // Signal sends a signal to the processes of the job, once. For SIGTERM, use Terminate.
 func (j *Job) Signal(s syscall.Signal) {
-	j.BeginStop()
 	j.sent.forwarded[s] = true
 	late := j.HasEnded()
 	fromTerminal := s == syscall.SIGHUP && j.awaitHangUp()
@@ -54,7 +53,6 @@ func (j *Job) Reload() {
 
 // Terminate sends SIGTERM to the processes of the job, once. Afterwards, call Poll regularly.
 func (j *Job) Terminate() {
-	j.BeginStop()
 	// The list precedes the signal, to spare a process that a trap starts. The search follows the signal, because a search
 	// can take seconds if processor time is scarce.
 	listed := processIDs()
@@ -63,7 +61,7 @@ func (j *Job) Terminate() {
 	}
 	j.sent.terminated = true
 	j.sent.unterminated = make(map[int]bool)
-	for _, g := range j.search(listed) {
+	for _, g := range j.search(listed, claim) {
 		switch {
 		case g.id == j.group:
 		case g.needsSignals():

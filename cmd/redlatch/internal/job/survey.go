@@ -21,7 +21,7 @@ type Survey struct {
 // Poll searches for the processes of the job. It also sends the signals that a group has missed: see [signals].
 func (j *Job) Poll() Survey {
 	programEnded := j.Reap()
-	groups := j.search(processIDs())
+	groups := j.search(processIDs(), observe)
 	j.passOnTermination(groups)
 	if !programEnded {
 		return Survey{}
@@ -48,15 +48,15 @@ func (j *Job) Poll() Survey {
 
 // Leftover names a process of the job that this process is permitted to kill, or returns "". On Linux, an orphan that has
 // ended since the last call of Reap or Poll counts too.
-func (j *Job) Leftover() string { return nameOfKillable(j.search(processIDs())) }
+func (j *Job) Leftover() string { return nameOfKillable(j.search(processIDs(), observe)) }
 
 // knownGroups returns the process groups that the last search has found, or else the program's group.
 func (j *Job) knownGroups() []groupID { return *j.known.Load() }
 
 // search returns the groups of the job among the given processes. It records them as the known groups, and notes which of
 // them is in the foreground.
-func (j *Job) search(listed []int) []group {
-	groups := j.family.groupsAmong(listed)
+func (j *Job) search(listed []int, why purpose) []group {
+	groups := j.family.groupsAmong(listed, why)
 	front := j.control.terminal.group()
 	var known []groupID
 	for _, g := range groups {

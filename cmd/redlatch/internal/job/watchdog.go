@@ -59,7 +59,7 @@ func (w *Watchdog) WaitFor(witness *exec.Cmd) *exec.Cmd {
 func (w *Watchdog) Watch(j *Job) {
 	w.update(func() {
 		w.family.group = j.Group()
-		w.family.finished = j.family.finished
+		w.family.sparing = j.family.sparing
 		w.known = j.knownGroups()
 	})
 }
@@ -76,8 +76,8 @@ func (w *Watchdog) update(change func()) {
 	if !w.deadline.IsZero() {
 		until = w.deadline.UnixNano() // send wall-clock time, which is the same in both processes
 	}
-	// The first five fields must stay, because without /proc, the watchdog can come from a newer release.
-	order := fmt.Sprint(w.family.group, until, w.family.session, w.family.parentGroup, w.family.mark, w.family.finished)
+	// New fields follow the first five, because without /proc, an upgrade can replace the watchdog during the wait for the lock.
+	order := fmt.Sprint(w.family.group, until, w.family.session, w.family.parentGroup, w.family.mark, w.family.sparing)
 	for _, g := range w.known {
 		order += fmt.Sprintf(" %d %d", g.id, g.session)
 	}
@@ -106,7 +106,7 @@ func Watch(in io.Reader) {
 			orders <- lines.Text()
 		}
 	}()
-	f := family{stopping: true}
+	f := family{claimed: make(map[int]bool)}
 	var known []groupID
 	var until int64
 	var end <-chan time.Time
@@ -118,7 +118,7 @@ func Watch(in io.Reader) {
 				return
 			}
 			fields := strings.NewReader(order)
-			fmt.Fscan(fields, &f.group, &until, &f.session, &f.parentGroup, &f.mark, &f.finished)
+			fmt.Fscan(fields, &f.group, &until, &f.session, &f.parentGroup, &f.mark, &f.sparing)
 			known = scanGroups(fields)
 			end = nil
 			if until != 0 {
