@@ -30,7 +30,9 @@ func Remedy(err error) (remedy string, permanent bool) {
 	if errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(tls.RecordHeaderError)) {
 		return "check the TLS settings of the client and of the server", true
 	}
-	if unknown, found := errors.AsType[*unknownOutcome](err); found { // the last reply still tells what is wrong
+	// The server hangs up after this reply, so the client often sends its next command twice. Without a login, no attempt has had
+	// an effect.
+	if unknown, found := errors.AsType[*unknownOutcome](err); found && refusedWith(unknown.err, unauthenticated) {
 		err = unknown.err
 	}
 	var refusal *ServerError
@@ -48,6 +50,9 @@ func Remedy(err error) (remedy string, permanent bool) {
 	}
 	return "", false
 }
+
+// unauthenticated begins the reply that takes the place of NOAUTH for a command with over ten arguments.
+const unauthenticated = "ERR Protocol error: unauthenticated"
 
 // scriptError matches the text that Redis 6 puts before the error of a command in a script.
 var scriptError = regexp.MustCompile(`^(?:ERR Error running script \(.*?\): )?(?:@user_script: ?\d+: )+-?([A-Z]{3,} .*)`)
@@ -78,7 +83,7 @@ var remedies = []struct {
 }{
 	{"WRONGPASS", "", true, checkPassword},
 	{"NOAUTH", "", true, needsPassword},
-	{"ERR", "Protocol error: unauthenticated", true, needsPassword}, // replaces NOAUTH for a command with over ten arguments
+	{unauthenticated, "", true, needsPassword},
 	{"ERR", "invalid password", true, checkPassword},
 	{"ERR", "AUTH", true, "this server has no password: connect without one"},
 	{"NOPERM", "", true, givePermissions},

@@ -19,6 +19,7 @@ func TestRemedy(t *testing.T) {
 		{NotSent(refused("NOAUTH Authentication required.")), "password"},
 		{refused("ERR Protocol error: unauthenticated multibulk length"), "password"},
 		{&unknownOutcome{refused("ERR Protocol error: unauthenticated multibulk length")}, "password"},
+		{&unknownOutcome{refused("NOPERM no permissions")}, ""}, // an earlier attempt might have set a key
 		{refused("ERR invalid password"), "password"},
 		{refused("ERR Client sent AUTH, but no password is set"), "password"},
 		{refused("NOPERM this user has no permissions to access one of the keys used as arguments"), "docs/operating.md"},
