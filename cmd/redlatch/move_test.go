@@ -279,18 +279,18 @@ func TestPreviousJudgesEachSignedKey(t *testing.T) {
 	}
 }
 
-// A user with the right to app:* cannot search all keys, but can search those.
+// A user with the right to team:app:* cannot search all keys, but can search those.
 func TestPreviousWithTheRightToAPrefix(t *testing.T) {
 	s := newMoveSite(t)
-	s.set("a", "app:job", owner.NewSource("web").Retained(), time.Hour)
+	s.set("a", "team:app:job", owner.NewSource("web").Retained(), time.Hour)
 	s.servers['a'].Server().SetPreHook(func(peer *miniserver.Peer, _ string, args ...string) bool {
-		denied := slices.Contains(args, "redlatch-sample")
+		denied := slices.Contains(args, "redlatch-sample") || slices.Contains(args, "team:redlatch-sample")
 		if denied {
 			peer.WriteError("NOPERM this user has no permissions to access one of the keys")
 		}
 		return denied
 	})
-	s.wantParts(s.check(1, "a", "abc", "app:jbo"), `the lock "app:job" is held`, "cannot search all keys")
+	s.wantParts(s.check(1, "a", "abc", "team:app:jbo"), `the lock "team:app:job" is held`, "cannot search all keys")
 }
 
 func TestBreakNamesTheServersOfASoleHolder(t *testing.T) {

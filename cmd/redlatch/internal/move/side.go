@@ -44,11 +44,8 @@ type selection struct {
 // name hides none.
 func (s *side) find(ctx context.Context, names []string) (found selection) {
 	found.keys, found.partial = s.signed(ctx, "")
-	if found.partial { // the user may have the right to a part of the keys, such as app:*
-		for _, prefix := range firstSegments(names) {
-			keys, _ := s.signed(ctx, prefix)
-			found.keys = append(found.keys, keys...)
-		}
+	if found.partial {
+		found.keys = append(found.keys, s.signedNear(ctx, names)...)
 	}
 	for _, name := range names {
 		var keys []string
@@ -87,14 +84,25 @@ func (s *side) scan(ctx context.Context, prefix string) (keys []string) {
 	return keys
 }
 
-// firstSegments returns the different beginnings of the names, up to the first colon.
-func firstSegments(names []string) (segments []string) {
+// signedNear is like signed, for a user with the right to a part of the keys, such as app:*. It searches the shortest permitted
+// beginning of each name that ends in a colon.
+func (s *side) signedNear(ctx context.Context, names []string) (keys []string) {
+	refused := make(map[string]bool) // has an entry for each searched prefix
 	for _, name := range names {
-		if first, _, found := strings.Cut(name, ":"); found && !slices.Contains(segments, first+":") {
-			segments = append(segments, first+":")
+		prefix := ""
+		for segment := range strings.SplitAfterSeq(name, ":") {
+			prefix += segment
+			if _, searched := refused[prefix]; !searched && strings.HasSuffix(segment, ":") {
+				var found []string
+				found, refused[prefix] = s.signed(ctx, prefix)
+				keys = append(keys, found...)
+			}
+			if !refused[prefix] {
+				break
+			}
 		}
 	}
-	return segments
+	return keys
 }
 
 // signed returns the keys with the prefix whose values come from redlatch, and whether a server has refused the search.
