@@ -62,10 +62,11 @@ Redlatch drops the immediate copy of a signal that timeout(1) sends.
 
 If the command ends after a signal, its other processes have the time of
 --grace to end by themselves. Then they receive SIGTERM, and SIGKILL after
-another --grace. A status of 0 then becomes 128 plus the number of the signal.
-After a SIGTERM, redlatch first waits for the processes that ran at that time,
-until the lock is lost or --max-hold has passed. In a systemd unit, set
-KillMode=mixed, or the processes receive SIGTERM from both systemd and redlatch.
+another --grace. If redlatch has forwarded the signal, a status of 0 then
+becomes 128 plus its number. After a SIGTERM, redlatch first waits for the
+processes that ran at that time, until the lock is lost or --max-hold has
+passed. In a systemd unit, set KillMode=mixed, or the processes receive SIGTERM
+from both systemd and redlatch.
 
 The terminal:
 
@@ -85,7 +86,7 @@ Processes that redlatch cannot end:
 If the command exits by itself, a daemon that has called setsid continues
 without the lock. But if a signal, a loss or --max-hold stops the command,
 redlatch also ends its processes in other sessions. That includes both a step
-below su -c and a daemon, but not a daemon that a trap starts afterwards.
+below su -c and a daemon, but usually not one that a trap starts later.
 
 A job behind a client such as docker exec, kubectl exec or ssh outlives that
 client. Run redlatch on the far side instead.

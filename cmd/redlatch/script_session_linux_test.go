@@ -134,6 +134,19 @@ func TestDaemonOfATrap(t *testing.T) {
 	}
 }
 
+// Redlatch learns of a signal to the script only from the script's end, which follows the trap.
+func TestDaemonOfATrapAfterAnUnseenSignal(t *testing.T) {
+	t.Parallel()
+	const restart = `setsid -f sh -c 'touch detached; exec sleep 700'; until [ -e detached ]; do sleep 0.01; done`
+	onShortLock(t, func(seconds int) (bool, string) { // an inspection can meet the daemon while it still has its parent
+		script := fmt.Sprintf(`trap '. ./restart' EXIT; sleep %d; kill $$`, seconds)
+		h := newHost(t, map[string]string{"script": script, "restart": restart})
+		h.startWithID("bash script")
+		got := h.summary()
+		return h.number("status") == statusAfter(syscall.SIGTERM) && h.read("stderr") == "", got
+	})
+}
+
 // If a signal of another process kills su, redlatch ends the step.
 func TestSuIsKilled(t *testing.T) {
 	t.Parallel()

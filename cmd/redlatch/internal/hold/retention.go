@@ -32,17 +32,18 @@ func (r *run) beginRetention() {
 	}
 	t := &retention{result: make(chan error, 1)}
 	r.retention = t
-	go func() { t.result <- t.retain(r.Config, rest) }()
+	until := time.Now().Add(rest)
+	go func() { t.result <- t.retain(r.Config, until) }()
 }
 
-// retain keeps the lock of c taken for the duration rest. In an outage, it tries for one expiry.
-func (t *retention) retain(c Config, rest time.Duration) error {
+// retain keeps the lock of c taken until the given time. In an outage, it tries for one expiry.
+func (t *retention) retain(c Config, until time.Time) error {
 	ctx, end := context.Background(), time.Now().Add(c.Expiry)
 	locker := c.Servers.Locker() // the Locker of the run would wait for the release of the lost lock
 	defer servers.CloseLocker(ctx, locker, closeTimeout)
 	for {
 		released, next := t.released.Load(), time.Now().Add(retentionTry)
-		held, err := locker.Hold(ctx, c.Name, redlatch.WithMinHold(rest), redlatch.WithRestartGuard(0),
+		held, err := locker.Hold(ctx, c.Name, redlatch.WithMinHold(max(0, time.Until(until))), redlatch.WithRestartGuard(0),
 			redlatch.WithExpiry(c.Expiry), redlatch.WithPermits(max(c.Permits, 1)), redlatch.WithMaxWait(retentionTry))
 		switch {
 		case err == nil:
