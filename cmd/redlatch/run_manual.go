@@ -86,7 +86,8 @@ Processes that redlatch cannot end:
 If the command exits by itself, a daemon that has called setsid continues
 without the lock. But if a signal, a loss or --max-hold stops the command,
 redlatch also ends its processes in other sessions. That includes both a step
-below su -c and a daemon, but usually not one that a trap starts later.
+below su -c and a daemon. It spares only a daemon that a trap starts after a
+signal from redlatch.
 
 A job behind a client such as docker exec, kubectl exec or ssh outlives that
 client. Run redlatch on the far side instead.

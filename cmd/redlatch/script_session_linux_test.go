@@ -134,26 +134,14 @@ func TestDaemonOfATrap(t *testing.T) {
 	}
 }
 
-// Redlatch learns of a signal to the script only from the script's end, which follows the trap.
-func TestDaemonOfATrapAfterAnUnseenSignal(t *testing.T) {
-	t.Parallel()
-	const restart = `setsid -f sh -c 'touch detached; exec sleep 700'; until [ -e detached ]; do sleep 0.01; done`
-	onShortLock(t, func(seconds int) (bool, string) { // an inspection can meet the daemon while it still has its parent
-		script := fmt.Sprintf(`trap '. ./restart' EXIT; sleep %d; kill $$`, seconds)
-		h := newHost(t, map[string]string{"script": script, "restart": restart})
-		h.startWithID("bash script")
-		got := h.summary()
-		return h.number("status") == statusAfter(syscall.SIGTERM) && h.read("stderr") == "", got
-	})
-}
-
-// If a signal of another process kills su, redlatch ends the step.
+// If a signal of another process kills the parent of a step, redlatch ends the step, with or without the mark.
 func TestSuIsKilled(t *testing.T) {
 	t.Parallel()
-	h := newHost(t, map[string]string{"su": likeSu})
-	h.startWithID(`./su 'sleep 600 & kill -KILL $PPID; wait'`)
-	h.await("the end of the run", func() bool { return h.read("status") != "" })
-	if h.running("sleep 600") > 0 {
-		t.Errorf("%s and the processes %v, want no step", h.summary(), h.processes())
+	for _, parent := range []string{"./su", "setsid --fork --wait sh -c"} {
+		h := newHost(t, map[string]string{"su": likeSu})
+		h.startWithID(parent + ` 'sleep 600 & until grep -q sleep /proc/$!/comm; do :; done; kill -KILL $PPID; wait'`)
+		if got := h.summary(); h.steps() > 0 {
+			t.Errorf("%s: %s and the processes %v, want no step", parent, got, h.processes())
+		}
 	}
 }

@@ -69,10 +69,6 @@ type purpose int
 const (
 	observe purpose = iota + 1 // they do not count, unless an earlier search has claimed their session
 	claim                      // they count, unless an earlier search has spared their session
-
-	// claimLate is like claim, after a signal that this process has not seen. A trap may have started a daemon since then, so an
-	// orphan counts only if it was a step at the last search, or has lost the mark, as below su.
-	claimLate
 )
 
 // groups returns the process groups of f that a signal must reach.

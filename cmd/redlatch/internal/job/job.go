@@ -161,11 +161,11 @@ func (j *Job) SpareDaemons() Survey {
 	return j.Poll()
 }
 
-// ClaimOrphans makes the orphaned steps in other sessions a part of the job, unless SpareDaemons or a signal has already decided
+// ClaimOrphans makes the orphans in other sessions a part of the job, unless SpareDaemons or a signal has already decided
 // about them. Call it when a signal has ended the program.
 func (j *Job) ClaimOrphans() {
 	if !j.family.sparing {
-		j.search(processIDs(), claimLate)
+		j.search(processIDs(), claim)
 	}
 }
 

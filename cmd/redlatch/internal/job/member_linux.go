@@ -25,7 +25,7 @@ func (f *family) membersAmong(listed []int, why purpose) []process {
 		f.seen[p.identity] = true
 	}
 	switch {
-	case why != observe:
+	case why == claim:
 		maps.Copy(f.claimed, found.sessions)
 		f.sparing = true
 	case f.sparing:
@@ -82,10 +82,8 @@ func (f *family) recognizes(p process, why purpose) bool {
 		return adopted || f.seen[p.identity] || readMark(p.pid) == f.mark
 	case f.claimed[p.session]:
 		return true
-	case why == observe, p.protected(): // the daemon of another user would keep the lock for ever
+	case why != claim, p.protected(): // the daemon of another user would keep the lock for ever
 		return false
-	case why == claimLate:
-		return f.seen[p.identity] || adopted && readMark(p.pid) != f.mark
 	case f.sparing: // a spared daemon passes the mark on to its new sessions
 		return adopted
 	}
