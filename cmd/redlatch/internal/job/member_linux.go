@@ -1,9 +1,11 @@
 package job
 
 import (
+	"errors"
 	"maps"
 	"os"
 	"slices"
+	"syscall"
 )
 
 // membersAmong returns those of the listed processes that belong to f, and updates what f remembers.
@@ -18,6 +20,7 @@ func (f *family) membersAmong(listed []int, why purpose) []process {
 			candidates = append(candidates, readProcesses(pids)...)
 		}
 	}
+	refreshOrphans(candidates)
 	found := f.gather(slices.DeleteFunc(candidates, f.excludes), why)
 
 	f.seen = make(map[identity]bool)
@@ -34,6 +37,19 @@ func (f *family) membersAmong(listed []int, why purpose) []process {
 		}
 	}
 	return found.members
+}
+
+// refreshOrphans reads those processes again whose parent has vanished during the search. Such a process would look neither
+// related nor adopted, and the next search would spare it as a daemon.
+func refreshOrphans(processes []process) {
+	for i, p := range processes {
+		if !errors.Is(syscall.Kill(p.parent, 0), syscall.ESRCH) {
+			continue
+		}
+		if current, found := readProcess(p.pid); found {
+			processes[i] = current
+		}
+	}
 }
 
 // excludes reports whether p is no member, whatever its ancestry.
