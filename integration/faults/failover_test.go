@@ -3,6 +3,7 @@ package faults
 import (
 	"context"
 	"slices"
+	"strconv"
 	"sync"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 	rueidisclient "github.com/redis/rueidis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/internal/admin"
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
@@ -121,6 +123,11 @@ func TestFailoverBySentinel(t *testing.T) {
 				app.Unlock(t, m)
 			}
 		}
+		// A server reports its age in whole seconds. A very young replica could pass for the restarted master, and cause a pause.
+		expect.Eventually(t, "a replica that has run beside its master", func() bool {
+			age, _ := strconv.Atoi(admin.Info(t, s[1], "server")["uptime_in_seconds"])
+			return age >= 3
+		})
 		useAll()
 		expect.Eventually(t, "the Sentinel lists the replica", func() bool {
 			replicas, err := sentinel.Replicas(t.Context(), "mymaster").Result()
