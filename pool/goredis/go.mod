@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/redis/go-redis/v9 v9.0.0
-	github.com/redlatch/redlatch v0.0.0-20270108013657-936ad6c77f78
+	github.com/redlatch/redlatch v0.0.0-20270108144639-c8a37d57724b
 )
 
 require (

@@ -5,9 +5,9 @@ go 1.27.0
 require (
 	github.com/redis/rueidis v1.0.72
 	github.com/redis/rueidis/rueidiscompat v1.0.72
-	github.com/redlatch/redlatch v0.0.0-20270108013657-936ad6c77f78
-	github.com/redlatch/redlatch/pool/rueidis v0.0.0-20270108013657-936ad6c77f78
-	github.com/redlatch/redlatch/redsync v0.0.0-20270108013657-936ad6c77f78
+	github.com/redlatch/redlatch v0.0.0-20270108144639-c8a37d57724b
+	github.com/redlatch/redlatch/pool/rueidis v0.0.0-20270108144639-c8a37d57724b
+	github.com/redlatch/redlatch/redsync v0.0.0-20270108144639-c8a37d57724b
 )
 
 require (

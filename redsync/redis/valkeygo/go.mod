@@ -3,9 +3,9 @@ module github.com/redlatch/redlatch/redsync/redis/valkeygo
 go 1.27.0
 
 require (
-	github.com/redlatch/redlatch v0.0.0-20270108013657-936ad6c77f78
-	github.com/redlatch/redlatch/pool/valkeygo v0.0.0-20270108013657-936ad6c77f78
-	github.com/redlatch/redlatch/redsync v0.0.0-20270108013657-936ad6c77f78
+	github.com/redlatch/redlatch v0.0.0-20270108144639-c8a37d57724b
+	github.com/redlatch/redlatch/pool/valkeygo v0.0.0-20270108144639-c8a37d57724b
+	github.com/redlatch/redlatch/redsync v0.0.0-20270108144639-c8a37d57724b
 	github.com/valkey-io/valkey-go v1.0.60
 )
 

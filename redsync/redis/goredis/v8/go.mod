@@ -4,8 +4,8 @@ go 1.27.0
 
 require (
 	github.com/go-redis/redis/v8 v8.11.5
-	github.com/redlatch/redlatch v0.0.0-20270108013657-936ad6c77f78
-	github.com/redlatch/redlatch/redsync v0.0.0-20270108013657-936ad6c77f78
+	github.com/redlatch/redlatch v0.0.0-20270108144639-c8a37d57724b
+	github.com/redlatch/redlatch/redsync v0.0.0-20270108144639-c8a37d57724b
 )
 
 require (
