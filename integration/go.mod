@@ -30,14 +30,6 @@ require (
 	github.com/redis/rueidis/rueidiscompat v1.0.79
 	github.com/redlatch/redlatch v0.0.0-20270108144639-c8a37d57724b
 	github.com/redlatch/redlatch/otel v0.0.0-20270108144639-c8a37d57724b
-	github.com/redlatch/redlatch/pool/goredis v0.0.0-20270108144639-c8a37d57724b
-	github.com/redlatch/redlatch/pool/rueidis v0.0.0-20270108144639-c8a37d57724b
-	github.com/redlatch/redlatch/pool/valkeygo v0.0.0-20270108144639-c8a37d57724b
-	github.com/redlatch/redlatch/redsync v0.0.0-20270108144639-c8a37d57724b
-	github.com/redlatch/redlatch/redsync/redis/goredis/v8 v8.0.0-20270108144639-c8a37d57724b
-	github.com/redlatch/redlatch/redsync/redis/goredis/v9 v9.0.0-20270108144639-c8a37d57724b
-	github.com/redlatch/redlatch/redsync/redis/rueidis v0.0.0-20270108144639-c8a37d57724b
-	github.com/redlatch/redlatch/redsync/redis/valkeygo v0.0.0-20270108144639-c8a37d57724b
 	github.com/rogpeppe/go-internal v1.16.0
 	github.com/rs/zerolog v1.36.0
 	github.com/valkey-io/valkey-go v1.0.81
@@ -150,12 +142,4 @@ require (
 replace (
 	github.com/redlatch/redlatch => ../
 	github.com/redlatch/redlatch/otel => ../otel
-	github.com/redlatch/redlatch/pool/goredis => ../pool/goredis
-	github.com/redlatch/redlatch/pool/rueidis => ../pool/rueidis
-	github.com/redlatch/redlatch/pool/valkeygo => ../pool/valkeygo
-	github.com/redlatch/redlatch/redsync => ../redsync
-	github.com/redlatch/redlatch/redsync/redis/goredis/v8 => ../redsync/redis/goredis/v8
-	github.com/redlatch/redlatch/redsync/redis/goredis/v9 => ../redsync/redis/goredis/v9
-	github.com/redlatch/redlatch/redsync/redis/rueidis => ../redsync/redis/rueidis
-	github.com/redlatch/redlatch/redsync/redis/valkeygo => ../redsync/redis/valkeygo
 )
