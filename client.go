@@ -7,6 +7,7 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/line"
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/round"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/shared"
 	"github.com/redlatch/redlatch/internal/survey/guard"
 	"github.com/redlatch/redlatch/internal/survey/registry"
@@ -42,7 +43,7 @@ func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
 			l.switches = true
 		}
 		pools[i], lines[i], registries[i] = described.Pool, &c.line, &c.registry
-		if inspector, ok := described.Pool.(pool.Inspector); ok {
+		if inspector, ok := described.Pool.(protocol.Inspector); ok {
 			l.guards.Nodes = append(l.guards.Nodes, guard.Node{Pool: inspector, ID: described.ID, Client: &c.guard})
 		}
 	}

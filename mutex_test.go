@@ -21,6 +21,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -60,8 +61,8 @@ func TestLockSetsOneKey(t *testing.T) {
 		m := w.Lock(redlatch.WithExpiry(1500*time.Millisecond + 999*time.Microsecond))
 		for i, node := range w.Nodes {
 			synctest.Wait()
-			a, err := node.Ask(context.Background(), pool.Request{Op: pool.Check, Name: locktest.Name, Value: m.Value()})
-			if err != nil || a.State != pool.Yes || a.TTL != 1500*time.Millisecond {
+			a, err := node.Ask(context.Background(), protocol.Request{Op: protocol.Check, Name: locktest.Name, Value: m.Value()})
+			if err != nil || a.State != protocol.Yes || a.TTL != 1500*time.Millisecond {
 				w.Errorf("node %d: got %+v, %v; want a key with a TTL of 1.5s", i, a, err)
 			}
 		}
@@ -90,7 +91,7 @@ func TestTryLockTaken(t *testing.T) {
 			w.Error("a failed TryLock has set the value or Until")
 		}
 		for i := range w.Nodes { // a node that has refused the lock needs no release
-			if got := w.TakeSent(i); !slices.Equal(got, []pool.Op{pool.Acquire}) {
+			if got := w.TakeSent(i); !slices.Equal(got, []protocol.Op{protocol.Acquire}) {
 				w.Errorf("node %d received %v, want one acquire", i, got)
 			}
 		}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/config"
 	"github.com/redlatch/redlatch/internal/lock/lease"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // This file decides whether a call may proceed. Each of these checks includes the next one: checkAcquire,
@@ -77,9 +77,9 @@ func (m *Mutex) checkCommonConfig() error {
 			"use a client for one server, or pass one pool for each of three or more servers to New")
 	case m.terms.ForeignProblem() != nil:
 		return badConfig("%v", m.terms.ForeignProblem())
-	case !m.terms.AllowsReservedNames() && pool.IsHelperKey(m.engine.Key):
+	case !m.terms.AllowsReservedNames() && protocol.IsHelperKey(m.engine.Key):
 		return badConfig("this name is reserved for a helper key of another lock: use another name")
-	case m.terms.Fenced && !pool.CanFence(m.engine.Key):
+	case m.terms.Fenced && !protocol.CanFence(m.engine.Key):
 		return badConfig("WithFence does not support this name: it is empty, or has a closing brace but no hash tag such as {user}")
 	}
 	var ofPermits, ofReaders error

@@ -15,23 +15,24 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/message"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
 func refusing(err error) *server {
 	s := goodServer("a")
-	s.refuse = func(pool.Request) error { return err }
+	s.refuse = func(protocol.Request) error { return err }
 	return s
 }
 
 func TestCheckNamesTheCause(t *testing.T) {
 	sentinel := refusing(refusal("ERR unknown command 'evalsha', with args beginning with: 'job' "))
-	sentinel.facts = pool.Inspection{Server: "redis", Version: "7.0.15", Mode: "sentinel", Replicas: -1}
+	sentinel.facts = protocol.Inspection{Server: "redis", Version: "7.0.15", Mode: "sentinel", Replicas: -1}
 	for want, s := range map[string]*server{
 		"error #0: this server is a Sentinel":    sentinel,
-		"check the TLS settings":                 refusing(pool.NotSent(tls.RecordHeaderError{Msg: "not TLS"})),
-		"close the Locker before its clients":    refusing(pool.NotSent(pool.ErrClientClosed)),
-		"this server is not part of a Redis":     refusing(pool.NotSent(refusal("ERR This instance has cluster support disabled"))),
+		"check the TLS settings":                 refusing(protocol.NotSent(tls.RecordHeaderError{Msg: "not TLS"})),
+		"close the Locker before its clients":    refusing(protocol.NotSent(pool.ErrClientClosed)),
+		"this server is not part of a Redis":     refusing(protocol.NotSent(refusal("ERR This instance has cluster support disabled"))),
 		"correct the user name and the password": refusing(errors.New("WRONGPASS as a plain error")),
 	} {
 		r := redlatch.New(s).Check(t.Context(), "job")
@@ -45,14 +46,14 @@ func TestCheckNamesTheCause(t *testing.T) {
 func TestCheckSuggestsTLS(t *testing.T) {
 	const advice = "if the server requires TLS"
 	reset := &net.OpError{Op: "read", Err: syscall.ECONNRESET}
-	for _, err := range []error{pool.ErrClosed, pool.NotSent(io.EOF), pool.NotSent(reset), pool.NoAnswer(time.Second), os.ErrDeadlineExceeded} {
+	for _, err := range []error{pool.ErrClosed, protocol.NotSent(io.EOF), protocol.NotSent(reset), protocol.NoAnswer(time.Second), os.ErrDeadlineExceeded} {
 		if got := redlatch.New(refusing(err)).Check(t.Context(), "job").String(); !strings.Contains(got, advice) {
 			t.Errorf("%v: got %q, want %q", err, got, advice)
 		}
 	}
 	stalls := goodServer("a")
-	stalls.refuse = refuses(pool.NoAnswer(time.Second), acquires(""))
-	for _, s := range []*server{stalls, refusing(pool.NotSent(syscall.ECONNREFUSED))} {
+	stalls.refuse = refuses(protocol.NoAnswer(time.Second), acquires(""))
+	for _, s := range []*server{stalls, refusing(protocol.NotSent(syscall.ECONNREFUSED))} {
 		if got := redlatch.New(s).Check(t.Context(), "job").String(); !strings.Contains(got, "does not answer") || strings.Contains(got, advice) {
 			t.Errorf("got %q, want a server that does not answer, and no advice about TLS", got)
 		}
@@ -68,7 +69,7 @@ func TestCheckInStyle(t *testing.T) {
 		Remedy:   func(err error) string { return fmt.Sprint("is down: ", errors.Is(err, down)) },
 	})
 	volatile, full := goodServer("b"), goodServer("c")
-	volatile.facts.Persistence = pool.Persistence{Log: "no", Snapshots: "no"}
+	volatile.facts.Persistence = protocol.Persistence{Log: "no", Snapshots: "no"}
 	full.refuse = refuses(refusal("OOM no"), acquires(""))
 	got := findings(redlatch.New(refusing(down), volatile, full).With(redlatch.WithExpiry(time.Minute)).Check(ctx, "WithRestartGuard"))
 	want := []string{

@@ -12,48 +12,49 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/check"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // A server is an in-memory node that reports its version, role and settings like a real server.
 type server struct {
 	*memory.Node
-	facts  pool.Inspection
-	refuse func(pool.Request) error // returns an error if the server rejects the request; may be nil
+	facts  protocol.Inspection
+	refuse func(protocol.Request) error // returns an error if the server rejects the request; may be nil
 }
 
 // goodServer returns a server that causes no findings.
 func goodServer(id string) *server {
-	return &server{Node: memory.New(), facts: pool.Inspection{
+	return &server{Node: memory.New(), facts: protocol.Inspection{
 		Server: "valkey", Version: "9.1.2", Mode: "standalone", Role: "master", RunID: "run-of-" + id, History: "history-of-" + id,
-		Uptime: 26 * time.Hour, Persistence: pool.Persistence{Log: "yes", Fsync: "always", Snapshots: "no"},
-		Memory: pool.Memory{Used: 1_500_000, Max: 0, Policy: "noeviction"}, RoundTrip: 420 * time.Microsecond,
-		Clock: &pool.Clock{Offset: 150 * time.Microsecond, Error: 210 * time.Microsecond},
+		Uptime: 26 * time.Hour, Persistence: protocol.Persistence{Log: "yes", Fsync: "always", Snapshots: "no"},
+		Memory: protocol.Memory{Used: 1_500_000, Max: 0, Policy: "noeviction"}, RoundTrip: 420 * time.Microsecond,
+		Clock: &protocol.Clock{Offset: 150 * time.Microsecond, Error: 210 * time.Microsecond},
 	}}
 }
 
-func (s *server) Inspect(context.Context, time.Duration) (pool.Inspection, error) {
+func (s *server) Inspect(context.Context, time.Duration) (protocol.Inspection, error) {
 	return s.facts, nil
 }
 
-func (s *server) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (s *server) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	if err := s.refuses(req); err != nil {
-		return pool.Answer{}, err
+		return protocol.Answer{}, err
 	}
 	return s.Node.Ask(ctx, req)
 }
 
-func (s *server) DryRun(ctx context.Context, req pool.Request) error {
+func (s *server) DryRun(ctx context.Context, req protocol.Request) error {
 	return cmp.Or(s.refuses(req), s.Node.DryRun(ctx, req))
 }
 
 func (s *server) Guard(ctx context.Context, timeout time.Duration, name string, d time.Duration) error {
-	return cmp.Or(s.refuses(pool.Request{Name: name, Guard: max(d, 1)}), s.Node.Guard(ctx, timeout, name, d))
+	return cmp.Or(s.refuses(protocol.Request{Name: name, Guard: max(d, 1)}), s.Node.Guard(ctx, timeout, name, d))
 }
 
-func (s *server) refuses(req pool.Request) error {
+func (s *server) refuses(req protocol.Request) error {
 	if s.refuse == nil {
 		return nil
 	}
@@ -79,13 +80,13 @@ func TestFindings(t *testing.T) {
 		{"evicts keys that expire", func(s []*server) { s[0].facts.Memory.Max, s[0].facts.Memory.Policy = 1e9, "volatile-ttl" }, nil, "warning maxmemory-policy volatile-ttl, the server may evict locks"},
 		{"would evict", func(s []*server) { s[0].facts.Memory.Policy = "allkeys-lru" }, nil, "note would evict locks (maxmemory-policy allkeys-lru) if it had a maxmemory"},
 		{"almost full", func(s []*server) { s[0].facts.Memory.Used, s[0].facts.Memory.Max = 95, 100 }, nil, "warning almost full"},
-		{"no persistence", func(s []*server) { s[0].facts.Persistence = pool.Persistence{Log: "no", Snapshots: "no"} }, nil, "note stores nothing on disk"},
-		{"no persistence, guarded", func(s []*server) { s[0].facts.Persistence = pool.Persistence{Log: "no", Snapshots: "no"} }, []redlatch.Option{redlatch.WithRestartGuard(time.Minute)}, "note stores nothing on disk"},
-		{"snapshots", func(s []*server) { s[0].facts.Persistence = pool.Persistence{Log: "no", Snapshots: "60 1"} }, nil, "note snapshots and no log"},
-		{"unknown snapshots", func(s []*server) { s[0].facts.Persistence = pool.Persistence{Log: "no"} }, nil, "note cannot read whether it saves snapshots"},
+		{"no persistence", func(s []*server) { s[0].facts.Persistence = protocol.Persistence{Log: "no", Snapshots: "no"} }, nil, "note stores nothing on disk"},
+		{"no persistence, guarded", func(s []*server) { s[0].facts.Persistence = protocol.Persistence{Log: "no", Snapshots: "no"} }, []redlatch.Option{redlatch.WithRestartGuard(time.Minute)}, "note stores nothing on disk"},
+		{"snapshots", func(s []*server) { s[0].facts.Persistence = protocol.Persistence{Log: "no", Snapshots: "60 1"} }, nil, "note snapshots and no log"},
+		{"unknown snapshots", func(s []*server) { s[0].facts.Persistence = protocol.Persistence{Log: "no"} }, nil, "note cannot read whether it saves snapshots"},
 		{"unknown replicas", func(s []*server) { s[0].facts.Replicas = -1 }, nil, "note does not report its replicas"},
-		{"unknown policy", func(s []*server) { s[0].facts.Memory = pool.Memory{Used: 95, Max: 100} }, nil, "warning does not report maxmemory-policy"},
-		{"unknown limit", func(s []*server) { s[0].facts.Memory = pool.Memory{Max: -1, Policy: "volatile-lru"} }, nil, "warning may evict locks"},
+		{"unknown policy", func(s []*server) { s[0].facts.Memory = protocol.Memory{Used: 95, Max: 100} }, nil, "warning does not report maxmemory-policy"},
+		{"unknown limit", func(s []*server) { s[0].facts.Memory = protocol.Memory{Max: -1, Policy: "volatile-lru"} }, nil, "warning may evict locks"},
 		{"untested guard", func(s []*server) {
 			s[0].facts.Persistence.Fsync, s[0].refuse = "everysec", refuses(refusal("OOM no"), acquires(""))
 		}, []redlatch.Option{redlatch.WithRestartGuard(time.Minute)}, "warning it is not known whether the restart guard works"},
@@ -102,7 +103,7 @@ func TestFindings(t *testing.T) {
 		{"unreadable version", func(s []*server) { s[0].facts.Version = "unstable" }, nil, ""},
 		{"lazy log", func(s []*server) { s[0].facts.Persistence.Fsync = "everysec" }, nil, "warning appendfsync everysec"},
 		{"unknown fsync", func(s []*server) { s[0].facts.Persistence.Fsync = "" }, nil, "note does not report appendfsync"},
-		{"unknown persistence", func(s []*server) { s[0].facts.Persistence = pool.Persistence{} }, nil, "note does not report its persistence"},
+		{"unknown persistence", func(s []*server) { s[0].facts.Persistence = protocol.Persistence{} }, nil, "note does not report its persistence"},
 		{"clock ahead", func(s []*server) {
 			for i := range s {
 				s[i].facts.Clock.Offset = 3 * time.Second
@@ -111,23 +112,23 @@ func TestFindings(t *testing.T) {
 		{"clocks apart", func(s []*server) { s[2].facts.Clock.Offset = -5 * time.Second }, nil, "note fencing tokens may go backwards"},
 		{"clocks apart, with fences", func(s []*server) { s[2].facts.Clock.Offset = -5 * time.Second }, []redlatch.Option{redlatch.WithFence()}, "warning fencing tokens may go backwards"},
 		{"clock not known", func(s []*server) { s[0].facts.Clock = nil }, nil, ""},
-		{"nothing known", func(s []*server) { s[0].facts = pool.Inspection{Memory: pool.Memory{Used: -1, Max: -1}} }, nil, "note cannot read the server's INFO"},
-		{"no wait queue", func(s []*server) { s[0].refuse = refuses(denied, func(r pool.Request) bool { return r.Wait }) }, nil, "note keeps no wait queue for locks: NOPERM"},
-		{"no fences", func(s []*server) { s[0].refuse = refuses(denied, func(r pool.Request) bool { return r.Fenced }) }, nil, "note issues no fencing tokens for locks: NOPERM"},
-		{"no fences on a minority", func(s []*server) { s[0].refuse = refuses(denied, func(r pool.Request) bool { return r.Fenced }) }, []redlatch.Option{redlatch.WithFence()}, "warning issues no fencing tokens for locks: NOPERM"},
+		{"nothing known", func(s []*server) { s[0].facts = protocol.Inspection{Memory: protocol.Memory{Used: -1, Max: -1}} }, nil, "note cannot read the server's INFO"},
+		{"no wait queue", func(s []*server) { s[0].refuse = refuses(denied, func(r protocol.Request) bool { return r.Wait }) }, nil, "note keeps no wait queue for locks: NOPERM"},
+		{"no fences", func(s []*server) { s[0].refuse = refuses(denied, func(r protocol.Request) bool { return r.Fenced }) }, nil, "note issues no fencing tokens for locks: NOPERM"},
+		{"no fences on a minority", func(s []*server) { s[0].refuse = refuses(denied, func(r protocol.Request) bool { return r.Fenced }) }, []redlatch.Option{redlatch.WithFence()}, "warning issues no fencing tokens for locks: NOPERM"},
 		{"no fences on a majority", func(s []*server) {
-			s[0].refuse = refuses(denied, func(r pool.Request) bool { return r.Fenced })
+			s[0].refuse = refuses(denied, func(r protocol.Request) bool { return r.Fenced })
 			s[1].refuse = s[0].refuse
 		}, []redlatch.Option{redlatch.WithFence()}, "error issues no fencing tokens for locks: NOPERM"},
-		{"no guard", func(s []*server) { s[0].refuse = refuses(denied, func(r pool.Request) bool { return r.Guard > 0 }) }, nil, "note restart guard does not work: NOPERM"},
-		{"no guard for a lock that uses it", func(s []*server) { s[0].refuse = refuses(denied, func(r pool.Request) bool { return r.Guard > 0 }) }, []redlatch.Option{redlatch.WithRestartGuard(time.Minute)}, "warning restart guard does not work: NOPERM"},
+		{"no guard", func(s []*server) { s[0].refuse = refuses(denied, func(r protocol.Request) bool { return r.Guard > 0 }) }, nil, "note restart guard does not work: NOPERM"},
+		{"no guard for a lock that uses it", func(s []*server) { s[0].refuse = refuses(denied, func(r protocol.Request) bool { return r.Guard > 0 }) }, []redlatch.Option{redlatch.WithRestartGuard(time.Minute)}, "warning restart guard does not work: NOPERM"},
 		{"quarantine", func(s []*server) { s[0].Node.Clear() }, []redlatch.Option{redlatch.WithRestartGuard(time.Minute)}, "warning grants no locks yet"},
 		{"quarantine of two", func(s []*server) { s[0].Node.Clear(); s[1].Node.Clear() }, []redlatch.Option{redlatch.WithRestartGuard(time.Minute)}, "error grants no locks yet"},
 		{"down", func(s []*server) {
-			s[0].refuse = refuses(errors.New("connection refused"), func(pool.Request) bool { return true })
+			s[0].refuse = refuses(errors.New("connection refused"), func(protocol.Request) bool { return true })
 		}, nil, "warning does not answer: connection refused"},
 		{"down, two", func(s []*server) {
-			s[0].refuse = refuses(errors.New("connection refused"), func(pool.Request) bool { return true })
+			s[0].refuse = refuses(errors.New("connection refused"), func(protocol.Request) bool { return true })
 			s[1].refuse = s[0].refuse
 		}, nil, "error does not answer: connection refused"},
 	}
@@ -170,13 +171,13 @@ func findings(r check.Report) []string {
 func refusal(message string) error { return &pool.ServerError{Message: message} }
 
 // acquires returns a filter for Acquire requests whose lock name contains the given text.
-func acquires(text string) func(pool.Request) bool {
-	return func(r pool.Request) bool { return r.Op == pool.Acquire && strings.Contains(r.Name, text) }
+func acquires(text string) func(protocol.Request) bool {
+	return func(r protocol.Request) bool { return r.Op == protocol.Acquire && strings.Contains(r.Name, text) }
 }
 
 // refuses returns a function for server.refuse that rejects the selected requests with err.
-func refuses(err error, selected func(pool.Request) bool) func(pool.Request) error {
-	return func(req pool.Request) error {
+func refuses(err error, selected func(protocol.Request) bool) func(protocol.Request) error {
+	return func(req protocol.Request) error {
 		if selected(req) {
 			return err
 		}
@@ -239,10 +240,10 @@ func TestLocks(t *testing.T) {
 		{"a name without helper keys", []string{"a}b"}, func([]*server) {},
 			[]string{`note #0 #1 #2: the server keeps no wait queue for the lock "a}b": the name is empty`, `note #0 #1 #2: the server issues no fencing tokens for the lock "a}b"`}, "3 of 3"},
 		{"a wrong password", nil, func(s []*server) {
-			s[0].refuse = refuses(pool.NotSent(refusal("WRONGPASS no password")), func(pool.Request) bool { return true })
+			s[0].refuse = refuses(protocol.NotSent(refusal("WRONGPASS no password")), func(protocol.Request) bool { return true })
 		}, []string{"error #0: the server refuses this client: WRONGPASS no password; correct"}, "2 of 3"},
 		{"no password", nil, func(s []*server) {
-			s[0].refuse = refuses(refusal("NOAUTH no"), func(pool.Request) bool { return true })
+			s[0].refuse = refuses(refusal("NOAUTH no"), func(protocol.Request) bool { return true })
 		}, []string{"error #0: the server refuses this client: NOAUTH no; this server requires a password"}, "2 of 3"},
 	}
 	for _, test := range tests {
@@ -267,8 +268,8 @@ func TestEachServerOfClusterIsNoticed(t *testing.T) {
 			for i := range servers {
 				s := goodServer("a")
 				s.facts.Mode = "cluster"
-				s.refuse = refuses(refusal("MOVED 1 b:1"), func(r pool.Request) bool {
-					return r.Op == pool.Acquire && slot(r.Name)*servers/16384 != i
+				s.refuse = refuses(refusal("MOVED 1 b:1"), func(r protocol.Request) bool {
+					return r.Op == protocol.Acquire && slot(r.Name)*servers/16384 != i
 				})
 				if err := redlatch.New(s).Check(t.Context(), names...).Err(); err == nil || !strings.Contains(err.Error(), "use a cluster client") {
 					t.Fatalf("%q on server %d of %d: got %v, want an error with a remedy", names, i, servers, err)
@@ -313,7 +314,7 @@ func TestConclusionCountsServersThatMayVote(t *testing.T) {
 const nodeTimeout = 400 * time.Millisecond // the default
 
 // checkWithOneHung checks three nodes, one of which hangs, and returns the report and the duration of the check.
-func checkWithOneHung(t *testing.T, wrap func(pool.Pool) *pooltest.Faulty, limit time.Duration) (check.Report, time.Duration) {
+func checkWithOneHung(t *testing.T, wrap func(pool.Pool) *protocoltest.Faulty, limit time.Duration) (check.Report, time.Duration) {
 	hung := wrap(memory.New())
 	hung.Hang()
 	defer hung.Resume()
@@ -326,7 +327,7 @@ func checkWithOneHung(t *testing.T, wrap func(pool.Pool) *pooltest.Faulty, limit
 
 // A node that hangs delays the check by the node timeout, even if the driver ignores timeouts.
 func TestCheckWithOneNodeHung(t *testing.T) {
-	for name, wrap := range map[string]func(pool.Pool) *pooltest.Faulty{"driver with timeouts": pooltest.Wrap, "driver without": pooltest.WrapUnbounded} {
+	for name, wrap := range map[string]func(pool.Pool) *protocoltest.Faulty{"driver with timeouts": protocoltest.Wrap, "driver without": protocoltest.WrapUnbounded} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r, took := checkWithOneHung(t, wrap, time.Hour)
@@ -343,7 +344,7 @@ func TestCheckWithOneNodeHung(t *testing.T) {
 
 func TestCheckEndsWithItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		if _, took := checkWithOneHung(t, pooltest.Wrap, time.Millisecond); took != time.Millisecond {
+		if _, took := checkWithOneHung(t, protocoltest.Wrap, time.Millisecond); took != time.Millisecond {
 			t.Errorf("the check took %v, want 1ms", took)
 		}
 	})
@@ -364,15 +365,15 @@ func TestReportAsText(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := []*server{goodServer("a"), goodServer("b"), goodServer("c")}
 		s[1].facts.Clock.Offset = -3200 * time.Millisecond
-		s[1].facts.Memory = pool.Memory{Used: 1_500_000, Max: 100_000_000, Policy: "allkeys-lru"}
-		s[0].facts.Persistence = pool.Persistence{Log: "no", Snapshots: "no"}
+		s[1].facts.Memory = protocol.Memory{Used: 1_500_000, Max: 100_000_000, Policy: "allkeys-lru"}
+		s[0].facts.Persistence = protocol.Persistence{Log: "no", Snapshots: "no"}
 		s[1].facts.Persistence = s[0].facts.Persistence
-		s[2].refuse = refuses(errors.New("connection refused"), func(pool.Request) bool { return true })
+		s[2].refuse = refuses(errors.New("connection refused"), func(protocol.Request) bool { return true })
 		for i, name := range []string{"aaaa", "bbbb", "cccc"} {
-			s[i].Register(t.Context(), pool.Registration{Name: name, Known: true})
+			s[i].Register(t.Context(), protocol.Registration{Name: name, Known: true})
 		}
 		for _, c := range []string{"majority(aaaa)", "joint(majority(aaaa),majority(aaaa,bbbb,cccc))", "what?"} {
-			s[0].Register(t.Context(), pool.Registration{Configuration: c, TTL: time.Minute})
+			s[0].Register(t.Context(), protocol.Registration{Configuration: c, TTL: time.Minute})
 		}
 		got := redlatch.New(s[0], s[1], s[2]).Check(t.Context()).String()
 		if got != reportText {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/check"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -34,7 +35,7 @@ func (d deployment) warnings(t *testing.T) (texts []string) {
 	master := goodServer("a")
 	master.facts.Persistence.Fsync = "everysec" // a second finding, with its own advice
 	master.facts.Replicas = 2
-	master.facts.MinReplicas = &pool.MinReplicas{ToWrite: 1, MaxLag: d.lag}
+	master.facts.MinReplicas = &protocol.MinReplicas{ToWrite: 1, MaxLag: d.lag}
 	if d.nodeTimeout > 0 {
 		master.facts.Mode = "cluster"
 		master.facts.ClusterTimeout = d.nodeTimeout

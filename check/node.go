@@ -15,6 +15,7 @@ import (
 	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/message"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -29,7 +30,7 @@ type checker struct {
 	quorate      <-chan struct{} // closed when a quorum of the nodes has answered all tests
 	unresponsive bool            // the node has not answered a test, so the other tests are skipped
 	report       NodeReport
-	registered   pool.Registrations
+	registered   protocol.Registrations
 }
 
 var unknown = Ability{State: AbilityUnknown}
@@ -45,22 +46,22 @@ func (c *checker) run() {
 		r.targets[i] = targetReport{lock: unknown, queue: unknown, fences: unknown}
 	}
 	defer r.summarize()
-	if client, ok := c.pool.(pool.Rehasher); ok && client.Rehashes() {
+	if client, ok := c.pool.(protocol.Rehasher); ok && client.Rehashes() {
 		r.rehashes, r.guard = true, Ability{AbilityNo, onRing}
 		t, _ := traits.Of(c.pool)
 		r.homes = t.KeepsHomes
 	}
 
-	first := pool.Request{Op: pool.Check, Name: c.targets[0].name, Value: "check", Timeout: c.setup.timeout()}
+	first := protocol.Request{Op: protocol.Check, Name: c.targets[0].name, Value: "check", Timeout: c.setup.timeout()}
 	start := time.Now()
-	_, err := inTime(c, 1, func(ctx context.Context) (pool.Answer, error) { return c.pool.Ask(ctx, first) })
+	_, err := inTime(c, 1, func(ctx context.Context) (protocol.Answer, error) { return c.pool.Ask(ctx, first) })
 	r.RoundTrip = max(time.Since(start), 1)
 	if err != nil && (!request.Refused(err) || errors.Is(err, pool.ErrNotSent) || strings.HasPrefix(err.Error(), "NOAUTH")) {
 		c.fail(err)
 		r.mute = request.Unanswered(err) || wasClosed(err)
 		return
 	}
-	if inspector, ok := c.pool.(pool.Inspector); ok {
+	if inspector, ok := c.pool.(protocol.Inspector); ok {
 		c.inspect(inspector.Inspect)
 	}
 	c.readRegistrations()
@@ -69,7 +70,7 @@ func (c *checker) run() {
 	}
 	c.tryGuard()
 	c.inspectMaster()
-	if _, ok := c.pool.(pool.Inspector); !ok {
+	if _, ok := c.pool.(protocol.Inspector); !ok {
 		c.tryWithoutInspector()
 	}
 	r.Protection = c.findProtection()
@@ -114,7 +115,7 @@ func inTime[T any](c *checker, timeouts int, f func(ctx context.Context) (T, err
 			quorate, limit = nil, min(limit, time.Since(start).Truncate(c.setup.NodeTimeout/4)+more)
 			timer.Reset(limit - time.Since(start))
 		case <-timer.C:
-			return none, pool.NoAnswer(limit)
+			return none, protocol.NoAnswer(limit)
 		case <-c.ctx.Done():
 			return none, c.ctx.Err()
 		}
@@ -122,8 +123,8 @@ func inTime[T any](c *checker, timeouts int, f func(ctx context.Context) (T, err
 }
 
 // acquire returns a request to acquire a lock, for a dry run.
-func (c *checker) acquire(name string) pool.Request {
-	return pool.Request{Op: pool.Acquire, Name: name, Value: "check", Expiry: c.setup.Expiry, Timeout: c.setup.timeout()}
+func (c *checker) acquire(name string) protocol.Request {
+	return protocol.Request{Op: protocol.Acquire, Name: name, Value: "check", Expiry: c.setup.Expiry, Timeout: c.setup.timeout()}
 }
 
 // inspections limits how long Inspect may take: at most this many times the node timeout. Inspect sends several
@@ -131,8 +132,8 @@ func (c *checker) acquire(name string) pool.Request {
 const inspections = 10
 
 // inspect asks the node for its version, role and settings. A proxy in front of the node can hide all of them.
-func (c *checker) inspect(ask func(context.Context, time.Duration) (pool.Inspection, error)) {
-	i, _ := inTime(c, inspections, func(ctx context.Context) (*pool.Inspection, error) {
+func (c *checker) inspect(ask func(context.Context, time.Duration) (protocol.Inspection, error)) {
+	i, _ := inTime(c, inspections, func(ctx context.Context) (*protocol.Inspection, error) {
 		i, err := ask(ctx, c.setup.timeout())
 		return &i, err
 	})
@@ -155,14 +156,14 @@ func (c *checker) inspect(ask func(context.Context, time.Duration) (pool.Inspect
 // sends INFO to any server. It prefers a lock that can use the restart guard.
 func (c *checker) inspectMaster() {
 	cluster, ok := c.pool.(interface {
-		InspectMaster(ctx context.Context, timeout time.Duration, name string) (pool.Inspection, error)
+		InspectMaster(ctx context.Context, timeout time.Duration, name string) (protocol.Inspection, error)
 	})
 	if !ok || c.report.Mode != "cluster" || c.unresponsive {
 		return
 	}
 	tagged := slices.IndexFunc(c.report.targets, func(t targetReport) bool { return t.lock.State == AbilityYes && !t.untagged })
 	name := c.targets[max(tagged, 0)].name
-	c.inspect(func(ctx context.Context, timeout time.Duration) (pool.Inspection, error) {
+	c.inspect(func(ctx context.Context, timeout time.Duration) (protocol.Inspection, error) {
 		return cluster.InspectMaster(ctx, timeout, name)
 	})
 }
@@ -170,13 +171,13 @@ func (c *checker) inspectMaster() {
 // readRegistrations reads the configurations that clients have stored on the node. It does not add the configuration
 // that is being checked.
 func (c *checker) readRegistrations() {
-	r, ok := c.pool.(pool.Registrar)
+	r, ok := c.pool.(protocol.Registrar)
 	if !ok {
 		c.report.Registrations.Why = unsupported
 		return
 	}
-	registered, err := inTime(c, 1, func(ctx context.Context) (pool.Registrations, error) {
-		return r.Register(ctx, pool.Registration{Timeout: c.setup.timeout()})
+	registered, err := inTime(c, 1, func(ctx context.Context) (protocol.Registrations, error) {
+		return r.Register(ctx, protocol.Registration{Timeout: c.setup.timeout()})
 	})
 	c.registered, c.report.Name, c.report.Registrations = registered, display.Sentence(registered.Name), c.ability(err)
 }
@@ -189,15 +190,15 @@ func (c *checker) ability(err error) Ability {
 		return Ability{State: AbilityYes}
 	case errors.Is(err, pool.ErrQuarantined):
 		return Ability{AbilityYes, c.style.Error(err)}
-	case errors.Is(err, pool.ErrUnsupported):
+	case errors.Is(err, protocol.ErrUnsupported):
 		return Ability{AbilityNo, notProvided + strings.TrimPrefix(c.style.Error(err), "pool: ")}
 	}
 	return Ability{AbilityNo, strings.TrimSuffix(c.style.Error(err), ".")}
 }
 
 // test runs the given test of a feature, and returns the result as an Ability.
-func (c *checker) test(ask func(context.Context, pool.Inspector) error) Ability {
-	inspector, ok := c.pool.(pool.Inspector)
+func (c *checker) test(ask func(context.Context, protocol.Inspector) error) Ability {
+	inspector, ok := c.pool.(protocol.Inspector)
 	switch {
 	case c.unresponsive:
 		return unknown
@@ -214,8 +215,8 @@ func (c *checker) test(ask func(context.Context, pool.Inspector) error) Ability 
 }
 
 // dryRun tests whether the node would serve a request.
-func (c *checker) dryRun(req pool.Request) Ability {
-	return c.test(func(ctx context.Context, i pool.Inspector) error { return i.DryRun(ctx, req) })
+func (c *checker) dryRun(req protocol.Request) Ability {
+	return c.test(func(ctx context.Context, i protocol.Inspector) error { return i.DryRun(ctx, req) })
 }
 
 // tryTarget tests which features the locks of a target can use on the node.
@@ -228,9 +229,9 @@ func (c *checker) tryTarget(t target) targetReport {
 	wait, fenced := c.acquire(t.name), c.acquire(t.name)
 	wait.Wait, fenced.Fenced = true, true
 	switch {
-	case pool.HasHelperKeys(t.name):
+	case protocol.HasHelperKeys(t.name):
 		return targetReport{lock: lock, queue: c.dryRun(wait), fences: c.dryRun(fenced)}
-	case pool.CanFence(t.name):
+	case protocol.CanFence(t.name):
 		return targetReport{lock: lock, queue: no, fences: c.dryRun(fenced)}
 	}
 	return targetReport{lock: lock, queue: no, fences: no}
@@ -238,7 +239,7 @@ func (c *checker) tryTarget(t target) targetReport {
 
 // tryLock tests whether this client can acquire, extend and release the locks of a target.
 func (c *checker) tryLock(t target) Ability {
-	if pool.IsHelperKey(t.name) {
+	if protocol.IsHelperKey(t.name) {
 		return Ability{AbilityNo, "this name is reserved for a helper key of another lock: use another name"}
 	}
 	lock := c.dryRunLock(t.name)
@@ -274,8 +275,8 @@ func (c *checker) dryRunLock(name string) Ability {
 func (c *checker) tryMemory(name string) Ability {
 	req := c.acquire(name)
 	req.CheckMemory = true
-	return c.test(func(ctx context.Context, i pool.Inspector) error {
-		if err := i.DryRun(ctx, req); pool.EvictionOf(err) != nil || request.Unanswered(err) {
+	return c.test(func(ctx context.Context, i protocol.Inspector) error {
+		if err := i.DryRun(ctx, req); protocol.EvictionOf(err) != nil || request.Unanswered(err) {
 			return err
 		}
 		return nil
@@ -305,7 +306,7 @@ func (c *checker) tryGuard() {
 // testGuard tests the restart guard with the name of a lock, or without one. Only the server can tell whether the lock
 // is in the slot of the guard's record, because a hook of the client can change both keys.
 func (c *checker) testGuard(name string) Ability {
-	return c.test(func(ctx context.Context, i pool.Inspector) error {
+	return c.test(func(ctx context.Context, i protocol.Inspector) error {
 		return i.Guard(ctx, c.setup.timeout(), name, c.setup.Guard)
 	})
 }
@@ -322,7 +323,7 @@ func (n *NodeReport) noteGuard(target int, a Ability) {
 
 // tryNotifications subscribes to a channel, and ends the subscription when the server has confirmed it.
 func (c *checker) tryNotifications() {
-	listener, ok := c.pool.(pool.Listener)
+	listener, ok := c.pool.(protocol.Listener)
 	switch {
 	case !ok:
 		c.report.Notifications = Ability{AbilityNo, unsupported}
@@ -346,7 +347,7 @@ func (c *checker) tryNotifications() {
 	case request.Unanswered(err):
 		c.report.Notifications = Ability{AbilityNo, c.style.Sprintf("no message arrived within %v", c.setup.NodeTimeout)}
 	case c.ctx.Err() == nil:
-		why := strings.TrimPrefix(fmt.Sprint(err), pool.ErrNoNotifications.Error())
+		why := strings.TrimPrefix(fmt.Sprint(err), protocol.ErrNoNotifications.Error())
 		c.report.Notifications = Ability{AbilityNo, cmp.Or(display.Sentence(strings.Trim(why, ":\n ")), unsupported)}
 	}
 }

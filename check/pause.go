@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/redlatch/redlatch/internal/lock/request"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // This file finds out which protection a node has. The default pause needs a server that tells scripts who it is.
@@ -19,7 +19,7 @@ const (
 	eitherCause  = "the server does not tell scripts who it is, or " + unrecognized
 )
 
-// noServer is a [pool.Request.Look] that lists no server. A server that tells who it is then does not run the acquire.
+// noServer is a [protocol.Request.Look] that lists no server. A server that tells who it is then does not run the acquire.
 const noServer = "-"
 
 // findProtection returns the protection that the node has with the options of the locks. It needs the result of tryGuard.
@@ -49,14 +49,14 @@ func (c *checker) findProtection() Protection {
 func (c *checker) tryLook() Protection {
 	req := c.acquire(c.targets[0].otherSlots[0]) // no client uses this name
 	req.Look = noServer
-	a, err := inTime(c, 2, func(ctx context.Context) (pool.Answer, error) {
+	a, err := inTime(c, 2, func(ctx context.Context) (protocol.Answer, error) {
 		a, err := c.pool.Ask(ctx, req)
-		if a.State == pool.Yes || err != nil && !request.NoEffect(err) {
+		if a.State == protocol.Yes || err != nil && !request.NoEffect(err) {
 			c.release(ctx, req)
 		}
 		return a, err
 	})
-	known, _ := pool.Remedy(err)
+	known, _ := protocol.Remedy(err)
 	switch {
 	case err != nil && known == "" && request.Refused(err) && c.report.Locks.State == AbilityYes:
 		return Protection{ProtectionNone, "the server refuses the script that asks who it is: " + c.ability(err).Why}

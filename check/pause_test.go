@@ -10,32 +10,33 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/check"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // volatileServer returns a server that loses all locks in a restart.
 func volatileServer() *server {
 	s := goodServer("a")
-	s.facts.Persistence = pool.Persistence{Log: "no", Snapshots: "no"}
+	s.facts.Persistence = protocol.Persistence{Log: "no", Snapshots: "no"}
 	return s
 }
 
 // A server behindMock never learns that an acquire asks who it is, as with a client that a driver does not recognize.
 type behindMock struct{ *server }
 
-func (b behindMock) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (b behindMock) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	req.Look = ""
 	return b.server.Ask(ctx, req)
 }
 
 func TestProtectionOfEachServer(t *testing.T) {
-	guarded := func(r pool.Request) bool { return r.Guard > 0 }
-	looks := func(r pool.Request) bool { return r.Look != "" }
+	guarded := func(r protocol.Request) bool { return r.Guard > 0 }
+	looks := func(r protocol.Request) bool { return r.Look != "" }
 	guard, delay := redlatch.WithRestartGuard(time.Minute), redlatch.WithStartDelay(time.Minute)
 	for _, test := range []struct {
 		name    string
 		options []redlatch.Option
-		refuse  func(pool.Request) error
+		refuse  func(protocol.Request) error
 		mock    bool
 		want    check.ProtectionKind
 		why     string // a part of the reason
@@ -91,18 +92,20 @@ func TestWarnsOfGapsOfDefaultPause(t *testing.T) {
 	const s = time.Second
 	for _, test := range []struct {
 		name            string
-		change          func(*pool.Inspection)
+		change          func(*protocol.Inspection)
 		expiry, minHold time.Duration
 		want            []string // a part of each warning
 	}{
 		{"the longest pause", nil, 30 * s, 0, nil},
 		{"a longer expiry", nil, 31 * s, 0, []string{"the default pause of 30s ends before such a lock does: use WithRestartGuard(31s)"}},
 		{"a minimum hold", nil, 8 * s, time.Minute, []string{"the default pause of 8s ends before such a lock does: use WithRestartGuard(1m0s)"}},
-		{"a lazy log", func(i *pool.Inspection) { i.Persistence = pool.Persistence{Log: "yes", Fsync: "everysec"} }, 8 * s, 0,
+		{"a lazy log", func(i *protocol.Inspection) { i.Persistence = protocol.Persistence{Log: "yes", Fsync: "everysec"} }, 8 * s, 0,
 			[]string{"the default pause does not apply after a start from the log: use WithRestartGuard(8s)"}},
-		{"replicas", func(i *pool.Inspection) { i.Replicas, i.MinReplicas = 2, &pool.MinReplicas{ToWrite: 1, MaxLag: 3 * s} }, 8 * s, 0,
+		{"replicas", func(i *protocol.Inspection) {
+			i.Replicas, i.MinReplicas = 2, &protocol.MinReplicas{ToWrite: 1, MaxLag: 3 * s}
+		}, 8 * s, 0,
 			[]string{"the default pause holds back only some calls: use WithRestartGuard(13s)"}},
-		{"eviction", func(i *pool.Inspection) { i.Memory = pool.Memory{Max: 100, Policy: "allkeys-lru"} }, 8 * s, 0,
+		{"eviction", func(i *protocol.Inspection) { i.Memory = protocol.Memory{Max: 100, Policy: "allkeys-lru"} }, 8 * s, 0,
 			[]string{"until then, use WithStartDelay(8s)"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/check"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -21,7 +22,7 @@ import (
 func clusterServer() *server {
 	s := goodServer("c")
 	s.facts.Mode = "cluster"
-	s.refuse = refuses(refusal("CROSSSLOT no"), func(r pool.Request) bool {
+	s.refuse = refuses(refusal("CROSSSLOT no"), func(r protocol.Request) bool {
 		return r.Guard > 0 && r.Name != "" && slot(r.Name) != slot("{redlatch}")
 	})
 	return s
@@ -29,25 +30,25 @@ func clusterServer() *server {
 
 func TestProtection(t *testing.T) {
 	const s = time.Second
-	changed := func(server *server, change func(*pool.Inspection)) *server {
+	changed := func(server *server, change func(*protocol.Inspection)) *server {
 		change(&server.facts)
 		return server
 	}
-	forgets := func(i *pool.Inspection) { i.Persistence = pool.Persistence{Log: "no", Snapshots: "no"} }
-	hides := func(i *pool.Inspection) { *i = pool.Inspection{Replicas: -1} }
+	forgets := func(i *protocol.Inspection) { i.Persistence = protocol.Persistence{Log: "no", Snapshots: "no"} }
+	hides := func(i *protocol.Inspection) { *i = protocol.Inspection{Replicas: -1} }
 	replicated := func(toWrite int) *server {
-		return changed(goodServer("a"), func(i *pool.Inspection) {
-			i.Replicas, i.MinReplicas = 2, &pool.MinReplicas{ToWrite: toWrite, MaxLag: 10 * s}
+		return changed(goodServer("a"), func(i *protocol.Inspection) {
+			i.Replicas, i.MinReplicas = 2, &protocol.MinReplicas{ToWrite: toWrite, MaxLag: 10 * s}
 		})
 	}
 	noGuard := func(server *server) *server {
-		server.refuse = refuses(refusal("UNGUARDED no"), func(r pool.Request) bool { return r.Guard > 0 })
+		server.refuse = refuses(refusal("UNGUARDED no"), func(r protocol.Request) bool { return r.Guard > 0 })
 		return server
 	}
 	volatile := changed(goodServer("a"), forgets)
-	evicts := changed(goodServer("a"), func(i *pool.Inspection) { i.Memory = pool.Memory{Max: 100, Policy: "allkeys-lru"} })
+	evicts := changed(goodServer("a"), func(i *protocol.Inspection) { i.Memory = protocol.Memory{Max: 100, Policy: "allkeys-lru"} })
 	timesOut := func(d time.Duration) *server {
-		return changed(clusterServer(), func(i *pool.Inspection) { i.ClusterTimeout = d })
+		return changed(clusterServer(), func(i *protocol.Inspection) { i.ClusterTimeout = d })
 	}
 	cluster, fastCluster, slowCluster := timesOut(15*s), timesOut(10*s), timesOut(time.Minute)
 	const lowerLag = "use WithStartDelay(20s) or longer, or WithRestartGuard(13s) or longer after you set min-replicas-max-lag to 3"
@@ -85,7 +86,7 @@ func TestProtection(t *testing.T) {
 		{"cluster without INFO, no protection", changed(clusterServer(), hides), "job", 0, 0, []string{"use WithStartDelay(16s)"}, "lose locks, use WithStartDelay(16s)"},
 		{"no INFO, delay without a margin", noGuard(changed(goodServer("a"), hides)), "job", 0, 8 * s, []string{"too short for an old master to stop"}, ""},
 		{"no INFO, delay with a small margin", noGuard(changed(goodServer("a"), hides)), "job", 0, 19 * s, []string{"use WithStartDelay(20s)"}, ""},
-		{"unknown replicas, guard", changed(goodServer("a"), func(i *pool.Inspection) { i.Replicas = -1 }), "job", 20 * s, 0, []string{"min-replicas-max-lag to 3"}, ""},
+		{"unknown replicas, guard", changed(goodServer("a"), func(i *protocol.Inspection) { i.Replicas = -1 }), "job", 20 * s, 0, []string{"min-replicas-max-lag to 3"}, ""},
 		{"no INFO, delay with a margin", noGuard(changed(goodServer("a"), hides)), "job", 0, 20 * s, nil, "stops within 12s of the promotion"},
 		{"replicas, a longer guard covers no more", replicated(1), "job", time.Minute, 0, []string{"stops within 5.3s: " + lowerLag}, ""},
 		{"cluster without INFO", changed(clusterServer(), hides), "job", 0, 8 * s, []string{"expire: use WithStartDelay(16s)", "cannot read the server's INFO"}, assumed},
@@ -142,13 +143,13 @@ func TestGuardOnClusterDependsOnTheName(t *testing.T) {
 	}
 }
 
-// An explaining server words its refusals as a [pool.Redis] does.
+// An explaining server words its refusals as a [protocol.Redis] does.
 type explaining struct{ *server }
 
-func (e explaining) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (e explaining) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	a, err := e.server.Ask(ctx, req)
 	if err != nil {
-		return a, fmt.Errorf("%w: %w", pool.ErrUnsupported, err)
+		return a, fmt.Errorf("%w: %w", protocol.ErrUnsupported, err)
 	}
 	return a, nil
 }
@@ -162,7 +163,7 @@ func TestCheckOnClusterStartsTheWatcher(t *testing.T) {
 			defer l.Close(t.Context())
 			var visits atomic.Int32
 			refuse := s.refuse
-			s.refuse = func(r pool.Request) error {
+			s.refuse = func(r protocol.Request) error {
 				if r.Guard > 0 && r.Name == "" {
 					visits.Add(1)
 				}

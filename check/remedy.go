@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/redlatch/redlatch/internal/message"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -45,9 +46,9 @@ func (a advice) Word(s message.Style) string {
 }
 
 // remedyOf returns the advice for a server's error, which may be nil. The second result is true if retries fail until
-// the cause is fixed: see [pool.Remedy].
+// the cause is fixed: see [protocol.Remedy].
 func remedyOf(err error) (a advice, permanent bool) {
-	text, permanent := pool.Remedy(err)
+	text, permanent := protocol.Remedy(err)
 	return advice{err: err, text: message.Constant(text)}, permanent
 }
 

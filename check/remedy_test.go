@@ -11,6 +11,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/check"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
@@ -42,7 +43,7 @@ type wrapper struct{ pool.Pool }
 // A plainPool ignores requests for fencing tokens and the restart guard.
 type plainPool struct{ pool.Pool }
 
-func (p plainPool) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (p plainPool) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	req.Fenced, req.Guard = false, 0
 	return p.Pool.Ask(ctx, req)
 }
@@ -53,16 +54,16 @@ func TestOptionsThatCannotWork(t *testing.T) {
 		options = []redlatch.Option
 	)
 	guard, fence := redlatch.WithRestartGuard(time.Minute), redlatch.WithFence()
-	refusing := func(id string, selected func(pool.Request) bool) func(error) *server {
+	refusing := func(id string, selected func(protocol.Request) bool) func(error) *server {
 		return func(err error) *server {
 			s := goodServer(id)
 			s.refuse = refuses(err, selected)
 			return s
 		}
 	}
-	noGuard := refusing("g", func(r pool.Request) bool { return r.Guard > 0 })
-	noFence := refusing("f", func(r pool.Request) bool { return r.Fenced })
-	nothing := refusing("n", func(pool.Request) bool { return true })
+	noGuard := refusing("g", func(r protocol.Request) bool { return r.Guard > 0 })
+	noFence := refusing("f", func(r protocol.Request) bool { return r.Fenced })
+	nothing := refusing("n", func(protocol.Request) bool { return true })
 	denied := refusal("NOPERM no")
 	cluster := clusterServer()
 	for _, test := range []struct {
@@ -80,7 +81,7 @@ func TestOptionsThatCannotWork(t *testing.T) {
 		{"a ring", pools{ring{goodServer("a")}}, nil, "two holders", false},
 		{"guard on a known ring", pools{knownRing{ring{goodServer("a")}}}, options{guard}, "one pool for each server", true},
 		{"a known ring", pools{knownRing{ring{goodServer("a")}}}, nil, "<nil>", false},
-		{"guard on a hidden ring", pools{wrapper{pool.NewRedis(ringCommander{})}}, options{guard}, "one pool for each server", true},
+		{"guard on a hidden ring", pools{wrapper{protocol.NewRedis(ringCommander{})}}, options{guard}, "one pool for each server", true},
 		{"a ring that is down", pools{ring{nothing(errors.New("down"))}}, nil, "two holders", false},
 		{"no INFO", pools{noGuard(denied)}, options{guard}, "scripts do this, leave out WithRestartGuard and use WithStartDelay", true},
 		{"no INFO, only tokens", pools{noGuard(denied)}, options{fence}, "<nil>", false},
@@ -91,9 +92,9 @@ func TestOptionsThatCannotWork(t *testing.T) {
 		{"two minorities", pools{noGuard(denied), noFence(denied), goodServer("a")}, options{guard, fence}, "NOPERM", true},
 		{"a pool without the guard", pools{plainPool{memory.New()}}, options{guard}, "use a driver of redlatch", true},
 		{"a pool without tokens", pools{plainPool{memory.New()}}, options{fence}, "use a driver of redlatch", true},
-		{"a pool that refuses", pools{wrapper{noGuard(pool.ErrUnsupported)}}, options{guard}, "leave out WithRestartGuard", true},
+		{"a pool that refuses", pools{wrapper{noGuard(protocol.ErrUnsupported)}}, options{guard}, "leave out WithRestartGuard", true},
 		{"a wrapped pool", pools{wrapper{memory.New()}}, options{guard, fence}, "<nil>", false},
-		{"the waiting period", pools{noGuard(pool.Quarantined(time.Second))}, options{guard}, "no locks yet", false},
+		{"the waiting period", pools{noGuard(protocol.Quarantined(time.Second))}, options{guard}, "no locks yet", false},
 		{"a full server", pools{noFence(refusal("OOM no"))}, options{fence}, "raise maxmemory", false},
 		{"no password", pools{nothing(refusal("NOAUTH no"))}, nil, "requires a password", true},
 		{"no permission", pools{nothing(denied)}, nil, "give the user", true},

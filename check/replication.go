@@ -3,7 +3,7 @@ package check
 import (
 	"fmt"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 const failoverGuide = "https://github.com/redlatch/redlatch/blob/main/docs/operating.md#replicas-and-failovers"
@@ -66,7 +66,7 @@ func (f *finder) promotedReplica(n *NodeReport) {
 func scriptsIgnoreReplicas(n *NodeReport) bool { return n.Server == "redis" && n.before(version{7, 0}) }
 
 // limitsWrites reports whether a master is known to refuse writes when it has lost its replicas.
-func limitsWrites(m *pool.MinReplicas) bool { return m != nil && m.ToWrite > 0 && m.MaxLag > 0 }
+func limitsWrites(m *protocol.MinReplicas) bool { return m != nil && m.ToWrite > 0 && m.MaxLag > 0 }
 
 func plural(n int, what string) string {
 	if n == 1 {

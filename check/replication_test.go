@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/check"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -15,13 +16,13 @@ import (
 func TestAdviceForReplicas(t *testing.T) {
 	const s = time.Second
 	const lower = "or WithRestartGuard(13s) or longer after you set min-replicas-max-lag to 3"
-	needs := func(replicas int, lag time.Duration) *pool.MinReplicas {
-		return &pool.MinReplicas{ToWrite: replicas, MaxLag: lag}
+	needs := func(replicas int, lag time.Duration) *protocol.MinReplicas {
+		return &protocol.MinReplicas{ToWrite: replicas, MaxLag: lag}
 	}
 	for _, test := range []struct {
 		name           string
 		replicas       int
-		settings       *pool.MinReplicas
+		settings       *protocol.MinReplicas
 		guard, minHold time.Duration // the expiry is 8s
 		want           []string      // a part of each warning
 	}{

@@ -7,7 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // columns is the maximum number of nodes in one table.
@@ -150,7 +150,7 @@ func durationOr(d time.Duration) string {
 // shortened returns the first 12 characters of id, which are enough to tell identifiers apart.
 func shortened(id string) string { return fmt.Sprintf("%.12s", id) }
 
-func memoryOf(m pool.Memory) string {
+func memoryOf(m protocol.Memory) string {
 	used := "?"
 	if m.Used >= 0 {
 		used = megabytes(m.Used)

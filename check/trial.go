@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -12,7 +13,7 @@ import (
 // feature only by granting a lock, so the test is limited to the features that the locks use.
 func (c *checker) tryWithoutInspector() {
 	req := c.acquire(c.targets[0].otherSlots[0]) // no client uses this name
-	if c.setup.Fence && pool.CanFence(req.Name) {
+	if c.setup.Fence && protocol.CanFence(req.Name) {
 		fenced := req
 		fenced.Fenced = true
 		fences := c.trial(fenced)
@@ -31,17 +32,17 @@ func (c *checker) tryWithoutInspector() {
 }
 
 // trial acquires and releases a lock, and reports whether the node has provided the feature that req requires.
-func (c *checker) trial(req pool.Request) Ability {
-	a, err := inTime(c, 2, func(ctx context.Context) (pool.Answer, error) {
+func (c *checker) trial(req protocol.Request) Ability {
+	a, err := inTime(c, 2, func(ctx context.Context) (protocol.Answer, error) {
 		defer c.release(ctx, req)
 		return c.pool.Ask(ctx, req)
 	})
 	switch {
 	case errors.Is(err, pool.ErrQuarantined):
 		return c.ability(err)
-	case errors.Is(err, pool.ErrUnsupported) && !strings.Contains(err.Error(), "NOPERM"): // NOPERM may apply to this name alone
+	case errors.Is(err, protocol.ErrUnsupported) && !strings.Contains(err.Error(), "NOPERM"): // NOPERM may apply to this name alone
 		return c.ability(err)
-	case err != nil || a.State != pool.Yes:
+	case err != nil || a.State != protocol.Yes:
 		return unknown
 	case req.Fenced && a.Fence == 0, req.Guard > 0 && !a.Guarded:
 		return Ability{AbilityNo, unsupported}
@@ -50,7 +51,7 @@ func (c *checker) trial(req pool.Request) Ability {
 }
 
 // release deletes the key that the acquire req may have set.
-func (c *checker) release(ctx context.Context, req pool.Request) {
+func (c *checker) release(ctx context.Context, req protocol.Request) {
 	// The caller may have given up already; the key must still go.
-	c.pool.Ask(context.WithoutCancel(ctx), pool.Request{Op: pool.Release, Name: req.Name, Value: req.Value, Timeout: req.Timeout})
+	c.pool.Ask(context.WithoutCancel(ctx), protocol.Request{Op: protocol.Release, Name: req.Name, Value: req.Value, Timeout: req.Timeout})
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -39,7 +40,7 @@ var guardText string
 // returns a nil Redis, whose methods return an error. The arguments of scripts must be strings, byte slices or
 // integers.
 func OnPool(p pool.Pool) Redis {
-	node, ok := p.(interface{ Commander() pool.Commander })
+	node, ok := p.(interface{ Commander() protocol.Commander })
 	if !ok {
 		return nil
 	}
@@ -62,7 +63,7 @@ func OnPool(p pool.Pool) Redis {
 	}
 }
 
-// argument converts arg to a type that a [pool.Commander] accepts. It copies texts, because the client can still send
+// argument converts arg to a type that a [protocol.Commander] accepts. It copies texts, because the client can still send
 // the command after the caller has given up.
 func argument(arg any) (any, error) {
 	switch arg := arg.(type) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/redlatch/redlatch/fence"
 	"github.com/redlatch/redlatch/internal/proof/texts"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
@@ -104,7 +104,7 @@ func TestOnPoolCopiesStrings(t *testing.T) {
 	var client recorder
 	text, overwrite := texts.Reused("order")
 	ctx := context.WithValue(context.WithValue(t.Context(), tenantKey{}, text), requestKey{}, 1)
-	if err := fence.OnPool(pool.NewRedis(&client)).Set(ctx, text, 7, text, text); !errors.Is(err, context.Canceled) {
+	if err := fence.OnPool(protocol.NewRedis(&client)).Set(ctx, text, 7, text, text); !errors.Is(err, context.Canceled) {
 		t.Fatalf("got %v, want context.Canceled", err)
 	}
 	overwrite()

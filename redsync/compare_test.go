@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/redsync"
 )
 
@@ -132,7 +132,7 @@ func TestExtendAcquiresAnExpiredLock(t *testing.T) {
 				w.Errorf("N=%d: got %v, %v for a lost lock that another client has acquired, want ErrTaken", n, ok, err)
 			}
 			for _, req := range w.faulty[0].Requests() {
-				if req.Op == pool.Acquire {
+				if req.Op == protocol.Acquire {
 					w.Errorf("N=%d: Extend has sent an acquire for a lock that had not expired", n)
 				}
 			}

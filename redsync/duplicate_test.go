@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/redsync"
 )
 
@@ -23,10 +23,10 @@ type registeringClient struct {
 }
 
 func newRegisteringClient(server *memory.Node) *registeringClient {
-	return &registeringClient{native{pooltest.Wrap(server)}, server}
+	return &registeringClient{native{protocoltest.Wrap(server)}, server}
 }
 
-func (c *registeringClient) Register(ctx context.Context, r pool.Registration) (pool.Registrations, error) {
+func (c *registeringClient) Register(ctx context.Context, r protocol.Registration) (protocol.Registrations, error) {
 	return c.server.Register(ctx, r)
 }
 

@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/reworded"
 	"github.com/redlatch/redlatch/internal/scope"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // askWithinQueueLimit is like ask, but applies [scope.WithQueueLimit]. Redsync ends the context of a try at about the same
 // time, so every pool expects that.
-func (n *externalNode) askWithinQueueLimit(ctx context.Context, req pool.Request, start time.Time, again bool) (pool.Answer, error) {
+func (n *externalNode) askWithinQueueLimit(ctx context.Context, req protocol.Request, start time.Time, again bool) (protocol.Answer, error) {
 	limit, ok := scope.QueueLimit(ctx)
 	if !ok || !n.pooled {
 		return n.ask(ctx, req, start, again)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
@@ -11,16 +12,16 @@ import (
 // askWithQueue sends req by running one of the wait queue's scripts. It sends nothing and returns done == false if req
 // does not involve the queue, if the pool is of an unknown type, or if the server has recently rejected the queue's
 // scripts. Clients in the queue poll, because the pool cannot subscribe to notifications.
-func (n *externalNode) askWithQueue(conn redis.Conn, req pool.Request, start time.Time, again bool) (a pool.Answer, done bool, err error) {
+func (n *externalNode) askWithQueue(conn redis.Conn, req protocol.Request, start time.Time, again bool) (a protocol.Answer, done bool, err error) {
 	req.Listens = false
 	script, keysAndArgs, ok := req.QueueScript()
 	if ok && n.state.Refusals.Moving(req.Name) {
 		a, err = n.askWithoutQueue(conn, req, start, again)
-		a.Queued = err == nil && req.Op == pool.Release && req.Again
+		a.Queued = err == nil && req.Op == protocol.Release && req.Again
 		return a, true, err
 	}
 	if !ok || !n.known || n.state.Refusals.Recent(req.Name) {
-		return pool.Answer{}, false, nil
+		return protocol.Answer{}, false, nil
 	}
 	reply, err := conn.Eval(redis.NewScript(2, script.Text, script.Hash), keysAndArgs...)
 	if err == nil {
@@ -29,12 +30,12 @@ func (n *externalNode) askWithQueue(conn redis.Conn, req pool.Request, start tim
 	}
 	refusal := suspectedRefusal(err, keysAndArgs...)
 	if !errors.As(refusal, new(*pool.ServerError)) {
-		return pool.Answer{}, true, err
+		return protocol.Answer{}, true, err
 	}
 	a, err = n.askWithoutQueue(conn, req, start, again)
 	if err == nil { // the plain command succeeded, so the server rejects only the queue's script
 		n.state.Refusals.Note(req.Name, refusal)
-		a.Queued = req.Op == pool.Release && req.Again && !pool.Forbidden(refusal)
+		a.Queued = req.Op == protocol.Release && req.Again && !protocol.Forbidden(refusal)
 	}
 	return a, true, err
 }

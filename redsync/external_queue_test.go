@@ -10,21 +10,22 @@ import (
 	"github.com/go-redsync/redsync/v4/redis/redigo"
 	client "github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
 // An externalTest contains a server and a node for this server. The node uses a pool from the original redsync.
 type externalTest struct {
 	*testing.T
-	server *pooltest.Server
+	server *protocoltest.Server
 	pool   redis.Pool
 	node   pool.Pool
 }
 
 func newExternalTest(t *testing.T) *externalTest {
-	s := pooltest.NewServer(t)
+	s := protocoltest.NewServer(t)
 	p := &client.Pool{MaxIdle: 1, Dial: func() (client.Conn, error) { return client.Dial("tcp", s.Addr()) }}
 	t.Cleanup(func() { p.Close() })
 	l := &externalTest{T: t, server: s, pool: redigo.NewPool(p)}
@@ -32,7 +33,7 @@ func newExternalTest(t *testing.T) *externalTest {
 	return l
 }
 
-func (l *externalTest) ask(req pool.Request) pool.Answer {
+func (l *externalTest) ask(req protocol.Request) protocol.Answer {
 	l.Helper()
 	req.Name, req.Expiry, req.Timeout = "lock", time.Minute, time.Minute
 	a, err := l.node.Ask(context.Background(), req)
@@ -42,7 +43,7 @@ func (l *externalTest) ask(req pool.Request) pool.Answer {
 	return a
 }
 
-func (l *externalTest) want(req pool.Request, want pool.Answer) {
+func (l *externalTest) want(req protocol.Request, want protocol.Answer) {
 	l.Helper()
 	a := l.ask(req)
 	if want.TTL != 0 && a.TTL > 0 && a.TTL <= want.TTL {
@@ -53,23 +54,23 @@ func (l *externalTest) want(req pool.Request, want pool.Answer) {
 	}
 }
 
-func waits(value string) pool.Request {
-	return pool.Request{Op: pool.Acquire, Value: value, Wait: true, Inbox: "in", Listens: true}
+func waits(value string) protocol.Request {
+	return protocol.Request{Op: protocol.Acquire, Value: value, Wait: true, Inbox: "in", Listens: true}
 }
 
-func waitsAgain(value string) pool.Request {
+func waitsAgain(value string) protocol.Request {
 	req := waits(value)
 	req.Again, req.ReportNext = true, true
 	return req
 }
 
-func handsOver(value string) pool.Request {
-	return pool.Request{Op: pool.Release, Value: value, HandOver: true}
+func handsOver(value string) protocol.Request {
+	return protocol.Request{Op: protocol.Release, Value: value, HandOver: true}
 }
 
 var (
-	yes   = pool.Answer{State: pool.Yes}
-	taken = pool.Answer{State: pool.Yes, Place: pool.Joined} // the queue's script has granted the lock
+	yes   = protocol.Answer{State: protocol.Yes}
+	taken = protocol.Answer{State: protocol.Yes, Place: protocol.Joined} // the queue's script has granted the lock
 )
 
 // With a pool from the original redsync, a client waits in the server's queue. The client polls even if its request
@@ -77,27 +78,27 @@ var (
 func TestExternalPoolUsesTheQueue(t *testing.T) {
 	l := newExternalTest(t)
 	l.want(waits("a"), taken)
-	l.want(waits("b"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: pool.Joined, Owner: "a"})
-	l.want(waits("c"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: pool.Joined, Owner: "a"})
-	l.want(waitsAgain("c"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: 2, Owner: "a"})
+	l.want(waits("b"), protocol.Answer{State: protocol.Other, TTL: time.Minute, Place: protocol.Joined, Owner: "a"})
+	l.want(waits("c"), protocol.Answer{State: protocol.Other, TTL: time.Minute, Place: protocol.Joined, Owner: "a"})
+	l.want(waitsAgain("c"), protocol.Answer{State: protocol.Other, TTL: time.Minute, Place: 2, Owner: "a"})
 	l.want(handsOver("a"), yes)
-	l.want(waitsAgain("b"), pool.Answer{State: pool.Yes, Place: pool.Joined, Next: " c"})
+	l.want(waitsAgain("b"), protocol.Answer{State: protocol.Yes, Place: protocol.Joined, Next: " c"})
 	announces := waitsAgain("c")
 	announces.PollsWithin = time.Second
-	l.want(announces, pool.Answer{State: pool.Other, TTL: time.Minute, Place: 1, Owner: "b"})
+	l.want(announces, protocol.Answer{State: protocol.Other, TTL: time.Minute, Place: 1, Owner: "b"})
 	l.want(handsOver("b"), yes)
-	l.want(waitsAgain("c"), pool.Answer{State: pool.Yes, Place: pool.Joined, Owner: "c"})
+	l.want(waitsAgain("c"), protocol.Answer{State: protocol.Yes, Place: protocol.Joined, Owner: "c"})
 	l.want(handsOver("c"), yes)
 	l.want(waitsAgain("d"), taken)
-	l.want(waits("c"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: pool.Joined, Owner: "d"})
-	l.want(pool.Request{Op: pool.Release, Value: "c", Again: true, Inbox: "in"}, pool.Answer{State: pool.Other})
+	l.want(waits("c"), protocol.Answer{State: protocol.Other, TTL: time.Minute, Place: protocol.Joined, Owner: "d"})
+	l.want(protocol.Request{Op: protocol.Release, Value: "c", Again: true, Inbox: "in"}, protocol.Answer{State: protocol.Other})
 	l.want(handsOver("d"), yes)
-	l.want(handsOver("d"), pool.Answer{State: pool.Absent})
+	l.want(handsOver("d"), protocol.Answer{State: protocol.Absent})
 	if n := l.server.Count("SET") + l.server.Count("GET"); n != 0 {
 		t.Errorf("%d commands were sent in addition to the scripts, want none", n)
 	}
-	l.want(pool.Request{Op: pool.Acquire, Value: "e"}, yes)
-	l.want(pool.Request{Op: pool.Release, Value: "e"}, yes)
+	l.want(protocol.Request{Op: protocol.Acquire, Value: "e"}, yes)
+	l.want(protocol.Request{Op: protocol.Release, Value: "e"}, yes)
 	if l.server.Count("SET") != 1 {
 		t.Error("an acquire that does not wait must be a SET, as in redsync")
 	}
@@ -110,7 +111,7 @@ func TestExternalPoolQueueForbidden(t *testing.T) {
 		l := newExternalTest(t)
 		l.server.Answer("EVALSHA", reply)
 		l.want(waits("a"), yes)
-		l.want(waits("b"), pool.Answer{State: pool.Other})
+		l.want(waits("b"), protocol.Answer{State: protocol.Other})
 		if sets, scripts := l.server.Count("SET"), l.server.Count("EVALSHA"); sets != 2 || scripts != 1 {
 			t.Errorf("%s: got %d SET and %d scripts, want 2 and 1", reply, sets, scripts)
 		}
@@ -123,17 +124,17 @@ func TestExternalPoolQueueNotForbidden(t *testing.T) {
 	l := newExternalTest(t)
 	l.want(waits("a"), taken)
 	l.server.Answer("EVALSHA", "-NOPERM this user has no permissions")
-	_, err := l.node.Ask(context.Background(), pool.Request{Op: pool.Release, Name: "lock", Value: "a", HandOver: true, Timeout: time.Minute})
+	_, err := l.node.Ask(context.Background(), protocol.Request{Op: protocol.Release, Name: "lock", Value: "a", HandOver: true, Timeout: time.Minute})
 	if refusal := (*pool.ServerError)(nil); !errors.As(err, &refusal) {
 		t.Errorf("got %v, want the error reply", err)
 	}
 	l.server.Answer("EVALSHA", "")
-	l.want(waits("b"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: pool.Joined, Owner: "a"})
+	l.want(waits("b"), protocol.Answer{State: protocol.Other, TTL: time.Minute, Place: protocol.Joined, Owner: "a"})
 	l.server.RefuseHelperKeys("CLUSTERDOWN Hash slot not served")
-	l.want(waits("c"), pool.Answer{State: pool.Other})
-	l.want(pool.Request{Op: pool.Release, Value: "a", Again: true, Inbox: "in"}, pool.Answer{State: pool.Yes, Queued: true})
+	l.want(waits("c"), protocol.Answer{State: protocol.Other})
+	l.want(protocol.Request{Op: protocol.Release, Value: "a", Again: true, Inbox: "in"}, protocol.Answer{State: protocol.Yes, Queued: true})
 	l.server.RefuseHelperKeys("")
-	l.want(waitsAgain("c"), pool.Answer{State: pool.Yes, Place: pool.Joined, Next: " b"})
+	l.want(waitsAgain("c"), protocol.Answer{State: protocol.Yes, Place: protocol.Joined, Next: " b"})
 }
 
 // While a slot moves, cluster clients retry each refused script for a long time. The node therefore avoids the queue, but
@@ -143,32 +144,32 @@ func TestExternalPoolAvoidsTheQueueOfAMovingSlot(t *testing.T) {
 	l.server.RefuseHelperKeys("TRYAGAIN Multiple keys request during rehashing of slot")
 	l.want(waits("a"), yes)
 	l.server.RefuseHelperKeys("")
-	a, err := l.node.Ask(context.Background(), pool.Request{Op: pool.Release, Name: "lock", Value: "a", Again: true, Timeout: time.Minute})
-	if err != nil || a.State != pool.Yes || !a.Queued && l.node.(*externalNode).state.Refusals.Moving("lock") {
+	a, err := l.node.Ask(context.Background(), protocol.Request{Op: protocol.Release, Name: "lock", Value: "a", Again: true, Timeout: time.Minute})
+	if err != nil || a.State != protocol.Yes || !a.Queued && l.node.(*externalNode).state.Refusals.Moving("lock") {
 		t.Errorf("got %+v, %v, want a release that has not left the queue", a, err)
 	}
 }
 
 // retains returns a Release request that makes the server keep the lock for another 30 s.
-func retains(value string) pool.Request {
-	return pool.Request{Op: pool.Release, Value: value, HandOver: true, RetainAs: "kept", RetainUntil: time.Now().Add(30 * time.Second)}
+func retains(value string) protocol.Request {
+	return protocol.Request{Op: protocol.Release, Value: value, HandOver: true, RetainAs: "kept", RetainUntil: time.Now().Add(30 * time.Second)}
 }
 
 // With a pool from the original redsync, a Release request can keep the key for the minimum hold time, even if the
 // server rejects the queue's scripts.
 func TestExternalPoolRetains(t *testing.T) {
-	retained := pool.Answer{State: pool.Yes, Retained: true}
+	retained := protocol.Answer{State: protocol.Yes, Retained: true}
 	for name, refusal := range map[string]string{"queue": "", "no queue": "-NOPERM No permissions to access a key"} {
 		t.Run(name, func(t *testing.T) {
 			l := newExternalTest(t)
 			l.server.Answer("EVALSHA", refusal)
-			l.want(waits("a"), pool.Answer{State: pool.Yes, Place: map[string]int{"queue": pool.Joined}[name]})
+			l.want(waits("a"), protocol.Answer{State: protocol.Yes, Place: map[string]int{"queue": protocol.Joined}[name]})
 			l.server.Answer("EVALSHA", "")
 			l.want(retains("a"), retained)
 			l.want(retains("a"), retained)
-			l.want(pool.Request{Op: pool.Acquire, Value: "b"}, pool.Answer{State: pool.Other})
-			l.want(pool.Request{Op: pool.Release, Value: "kept"}, yes)
-			l.want(retains("a"), pool.Answer{State: pool.Absent})
+			l.want(protocol.Request{Op: protocol.Acquire, Value: "b"}, protocol.Answer{State: protocol.Other})
+			l.want(protocol.Request{Op: protocol.Release, Value: "kept"}, yes)
+			l.want(retains("a"), protocol.Answer{State: protocol.Absent})
 		})
 	}
 }
@@ -181,12 +182,12 @@ func TestExternalPoolDoesNotRetain(t *testing.T) {
 	late.RetainUntil = time.Now()
 	l.want(waits("a"), taken)
 	l.want(late, yes)
-	l.want(late, pool.Answer{State: pool.Absent})
+	l.want(late, protocol.Answer{State: protocol.Absent})
 
 	l.node = newExternalNode(unknownPool{l.pool})
 	l.want(waits("a"), yes)
 	l.want(retains("a"), yes)
-	l.want(retains("a"), pool.Answer{State: pool.Absent})
+	l.want(retains("a"), protocol.Answer{State: protocol.Absent})
 }
 
 // unknownPool is a pool whose type is not from one of redsync's packages.
@@ -197,12 +198,12 @@ func TestUnknownPoolDoesNotUseTheQueue(t *testing.T) {
 	l := newExternalTest(t)
 	l.node = newExternalNode(unknownPool{l.pool})
 	l.want(waits("a"), yes)
-	l.want(waits("b"), pool.Answer{State: pool.Other})
+	l.want(waits("b"), protocol.Answer{State: protocol.Other})
 	if n := l.server.Count("EVALSHA") + l.server.Count("EVAL"); n != 0 {
 		t.Errorf("%d scripts were sent, want none", n)
 	}
 	l.want(handsOver("a"), yes)
-	l.want(handsOver("a"), pool.Answer{State: pool.Absent})
+	l.want(handsOver("a"), protocol.Answer{State: protocol.Absent})
 }
 
 // losing is a connection that drops replies. Its lose field counts the replies still to be dropped.
@@ -232,14 +233,14 @@ func TestExternalPoolReplyLost(t *testing.T) {
 	t.Cleanup(func() { p.Close() })
 	l.node = newExternalNode(redigo.NewPool(p))
 	lose = 1
-	l.want(waits("a"), pool.Answer{State: pool.Yes, Place: pool.Joined, Owner: "a", Resent: true})
+	l.want(waits("a"), protocol.Answer{State: protocol.Yes, Place: protocol.Joined, Owner: "a", Resent: true})
 	lose = 1
-	l.want(waits("b"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: pool.Joined, Owner: "a", Resent: true})
+	l.want(waits("b"), protocol.Answer{State: protocol.Other, TTL: time.Minute, Place: protocol.Joined, Owner: "a", Resent: true})
 	lose = 1
-	l.want(handsOver("a"), pool.Answer{State: pool.Absent, Resent: true})
+	l.want(handsOver("a"), protocol.Answer{State: protocol.Absent, Resent: true})
 	l.want(waitsAgain("b"), taken)
 	lose = 1
-	l.want(handsOver("b"), pool.Answer{State: pool.Absent, Resent: true})
+	l.want(handsOver("b"), protocol.Answer{State: protocol.Absent, Resent: true})
 }
 
 // clientError imitates the error that rueidis returns for a server's error reply.
@@ -264,13 +265,15 @@ func TestExternalPoolErrorReplies(t *testing.T) {
 
 func TestExternalPoolLengthensItsKey(t *testing.T) {
 	l := newExternalTest(t)
-	lengthens := func(value string) pool.Request { return pool.Request{Op: pool.Check, Value: value, Lengthen: true} }
-	l.want(lengthens("a"), pool.Answer{State: pool.Absent})
-	if _, err := l.node.Ask(t.Context(), pool.Request{Op: pool.Acquire, Name: "lock", Value: "a", Expiry: 50 * time.Second}); err != nil {
+	lengthens := func(value string) protocol.Request {
+		return protocol.Request{Op: protocol.Check, Value: value, Lengthen: true}
+	}
+	l.want(lengthens("a"), protocol.Answer{State: protocol.Absent})
+	if _, err := l.node.Ask(t.Context(), protocol.Request{Op: protocol.Acquire, Name: "lock", Value: "a", Expiry: 50 * time.Second}); err != nil {
 		t.Fatal(err)
 	}
-	l.want(lengthens("b"), pool.Answer{State: pool.Other, TTL: 50 * time.Second})
-	if a := l.ask(lengthens("a")); a.State != pool.Yes || a.TTL <= 50*time.Second {
+	l.want(lengthens("b"), protocol.Answer{State: protocol.Other, TTL: 50 * time.Second})
+	if a := l.ask(lengthens("a")); a.State != protocol.Yes || a.TTL <= 50*time.Second {
 		t.Errorf("got %+v, want a time to live of a minute", a)
 	}
 }

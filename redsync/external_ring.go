@@ -5,26 +5,26 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
 // askAtHome is like askWithinQueueLimit, but fails for a name that a Ring has moved: see [driver.Rings.AtHome].
-func (n *externalNode) askAtHome(ctx context.Context, req pool.Request, start time.Time, again bool) (pool.Answer, error) {
+func (n *externalNode) askAtHome(ctx context.Context, req protocol.Request, start time.Time, again bool) (protocol.Answer, error) {
 	if len(n.rings) == 0 {
 		return n.askWithinQueueLimit(ctx, req, start, again)
 	}
-	var a pool.Answer
+	var a protocol.Answer
 	var err error
 	name := req.Name
 	void := n.rings.AtHome(ctx, driver.RingRequest{
 		Key:      name,
-		Releases: req.Op == pool.Release,
+		Releases: req.Op == protocol.Release,
 		Echo:     func() (any, error) { return n.echo(ctx, name) },
 		Send:     func() { a, err = n.askWithinQueueLimit(ctx, req, start, again) },
 	})
 	if void != nil {
-		return pool.Answer{}, void
+		return protocol.Answer{}, void
 	}
 	return a, err
 }

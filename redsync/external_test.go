@@ -15,9 +15,9 @@ import (
 	client "github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/redsync"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
@@ -62,7 +62,7 @@ type externalConn struct {
 	ctx  context.Context
 }
 
-func (c *externalConn) ask(op pool.Op, key, value string, expiry time.Duration) (pool.Answer, error) {
+func (c *externalConn) ask(op protocol.Op, key, value string, expiry time.Duration) (protocol.Answer, error) {
 	p := c.pool
 	p.mu.Lock()
 	p.sent = append(p.sent, fmt.Sprint(op))
@@ -77,61 +77,61 @@ func (c *externalConn) ask(op pool.Op, key, value string, expiry time.Duration) 
 			select {
 			case <-hang:
 			case <-c.ctx.Done():
-				return pool.Answer{}, c.ctx.Err()
+				return protocol.Answer{}, c.ctx.Err()
 			}
 		}
 	}
 	if special != "" {
-		return pool.Answer{}, errors.New(special)
+		return protocol.Answer{}, errors.New(special)
 	}
-	req := pool.Request{Op: op, Name: key, Value: value, Expiry: expiry, Explain: true}
+	req := protocol.Request{Op: op, Name: key, Value: value, Expiry: expiry, Explain: true}
 	a, err := p.node.Ask(context.Background(), req)
 	if repeat {
 		a, err = p.node.Ask(context.Background(), req)
 	}
 	if lose {
-		return pool.Answer{}, io.EOF
+		return protocol.Answer{}, io.EOF
 	}
 	return a, err
 }
 
 func (c *externalConn) Get(key string) (string, error) {
-	if _, err := c.ask(pool.Check, key, "any", 0); err != nil {
+	if _, err := c.ask(protocol.Check, key, "any", 0); err != nil {
 		return "", err
 	}
 	return c.pool.node.Keys()[key], nil
 }
 
 func (c *externalConn) PTTL(key string) (time.Duration, error) {
-	a, err := c.ask(pool.Check, key, "any", 0)
+	a, err := c.ask(protocol.Check, key, "any", 0)
 	switch {
 	case err != nil:
 		return 0, err
-	case a.State == pool.Absent:
+	case a.State == protocol.Absent:
 		return -2, nil
 	}
 	return a.TTL, nil
 }
 
 func (c *externalConn) SetNX(key, value string, expiry time.Duration) (bool, error) {
-	a, err := c.ask(pool.Acquire, key, value, expiry)
-	return a.State == pool.Yes, err
+	a, err := c.ask(protocol.Acquire, key, value, expiry)
+	return a.State == protocol.Yes, err
 }
 
-var numbers = map[pool.State]int64{pool.Yes: 1, pool.Other: 0, pool.Absent: -1}
+var numbers = map[protocol.State]int64{protocol.Yes: 1, protocol.Other: 0, protocol.Absent: -1}
 
 func (c *externalConn) Eval(script *redis.Script, keysAndArgs ...any) (any, error) {
 	key, value := keysAndArgs[0].(string), keysAndArgs[1].(string)
-	for name, s := range pool.Scripts() {
+	for name, s := range protocol.Scripts() {
 		if s.Hash != script.Hash || s.Text != script.Src || script.KeyCount != 1 {
 			continue
 		}
 		switch name {
 		case "release":
-			a, err := c.ask(pool.Release, key, value, 0)
+			a, err := c.ask(protocol.Release, key, value, 0)
 			return numbers[a.State], err
 		case "extend":
-			a, err := c.ask(pool.Extend, key, value, time.Duration(keysAndArgs[2].(int))*time.Millisecond)
+			a, err := c.ask(protocol.Extend, key, value, time.Duration(keysAndArgs[2].(int))*time.Millisecond)
 			return numbers[a.State], err
 		}
 	}
@@ -250,7 +250,7 @@ func TestExternalPoolWithAFullServer(t *testing.T) {
 		}
 		p.change(func() {
 			p.lose = 0
-			acquires := strings.Count(strings.Join(p.sent, " "), pool.Acquire.String())
+			acquires := strings.Count(strings.Join(p.sent, " "), protocol.Acquire.String())
 			if want := calls + 17; acquires != want {
 				w.Errorf("got %d acquires, want %d", acquires, want)
 			}
@@ -539,7 +539,7 @@ func TestExternalScriptRepliesNo(t *testing.T) {
 
 // If the client library never sends a command twice, a failed TryLock sends the same commands as redsync.
 func TestExternalPoolSendsOneCommand(t *testing.T) {
-	s := pooltest.NewServer(t)
+	s := protocoltest.NewServer(t)
 	p := &client.Pool{Dial: func() (client.Conn, error) { return client.Dial("tcp", s.Addr()) }}
 	t.Cleanup(func() { p.Close() })
 	rs := redsync.New(redigo.NewPool(p))

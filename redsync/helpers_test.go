@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/redsync"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
@@ -27,13 +27,13 @@ const (
 type world struct {
 	*testing.T
 	nodes  []*memory.Node
-	faulty []*pooltest.Faulty
+	faulty []*protocoltest.Faulty
 	rs     *redsync.Redsync
 }
 
 // native is a node that also implements the pool interface of redsync, like the pools from the subpackages of
 // redsync/redis.
-type native struct{ *pooltest.Faulty }
+type native struct{ *protocoltest.Faulty }
 
 func (native) Get(context.Context) (redis.Conn, error) {
 	return nil, errors.New("a node that is known as one is not asked for connections")
@@ -46,7 +46,7 @@ func inWorld(t *testing.T, n int, f func(w *world)) {
 		var pools []redis.Pool
 		for range n {
 			node := memory.New()
-			faulty := pooltest.Wrap(node)
+			faulty := protocoltest.Wrap(node)
 			w.nodes, w.faulty, pools = append(w.nodes, node), append(w.faulty, faulty), append(pools, native{faulty})
 		}
 		w.rs = redsync.New(pools...)
@@ -71,8 +71,8 @@ func (w *world) take(nodes ...int) {
 	w.Helper()
 	synctest.Wait()
 	for _, i := range nodes {
-		a, err := w.nodes[i].Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: name, Value: "another", Expiry: time.Minute})
-		if err != nil || a.State != pool.Yes {
+		a, err := w.nodes[i].Ask(context.Background(), protocol.Request{Op: protocol.Acquire, Name: name, Value: "another", Expiry: time.Minute})
+		if err != nil || a.State != protocol.Yes {
 			w.Fatalf("cannot acquire the lock on node %d: got %v, %v", i, a.State, err)
 		}
 	}

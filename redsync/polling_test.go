@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/redsync"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
@@ -24,7 +24,7 @@ func (w *world) replicas(n int, options ...redsync.Option) (all []replica) {
 	for range n {
 		var pools []redis.Pool
 		for _, node := range w.nodes {
-			link := pooltest.Wrap(node)
+			link := protocoltest.Wrap(node)
 			link.Delay(time.Millisecond/2, time.Millisecond/2)
 			pools = append(pools, native{link})
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/go-redsync/redsync/v4/redis/redigo"
 	client "github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
@@ -39,18 +40,18 @@ func (withGet) Get(string) (string, error) { return "mine", nil }
 func TestReadingWithoutGetOrPTTL(t *testing.T) {
 	original, _ := redigo.NewPool(scriptsOnly{}).Get(t.Context())
 	type result struct {
-		state pool.State
+		state protocol.State
 		ttl   time.Duration
 		err   error
 	}
-	req := pool.Request{Name: "name", Value: "mine", Expiry: time.Hour}
+	req := protocol.Request{Name: "name", Value: "mine", Expiry: time.Hour}
 	for name, test := range map[string]struct {
 		conn         redis.Conn
 		read, notSet result
 	}{
-		"a pool of redsync": {original, result{state: pool.Yes, ttl: time.Hour}, result{state: pool.Yes}},
-		"no PTTL":           {withGet{}, result{state: pool.Yes}, result{err: errUnreadable}},
-		"no Get":            {struct{ redis.Conn }{}, result{err: errUnreadable}, result{state: pool.Other}},
+		"a pool of redsync": {original, result{state: protocol.Yes, ttl: time.Hour}, result{state: protocol.Yes}},
+		"no PTTL":           {withGet{}, result{state: protocol.Yes}, result{err: errUnreadable}},
+		"no Get":            {struct{ redis.Conn }{}, result{err: errUnreadable}, result{state: protocol.Other}},
 	} {
 		a, err := readKey(test.conn, req)
 		if got := (result{a.State, a.TTL, err}); got != test.read {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/redsync"
 )
 
@@ -99,7 +99,7 @@ func TestRedlatchSendsOneAcquireForEachTryOfAGeneratedValue(t *testing.T) {
 			w.take(0)
 			worker := redsync.WithGenValueFunc(func() (string, error) { return "worker", nil })
 			err := w.rs.NewMutex(name, worker, redsync.WithTries(tries)).Redlatch().Lock(w.Context())
-			acquires := slices.DeleteFunc(w.faulty[0].Requests(), func(req pool.Request) bool { return req.Op != pool.Acquire })
+			acquires := slices.DeleteFunc(w.faulty[0].Requests(), func(req protocol.Request) bool { return req.Op != protocol.Acquire })
 			if !errors.Is(err, redlatch.ErrTaken) || len(acquires) != tries {
 				w.Errorf("got %v after %d acquires, want ErrTaken after %d", err, len(acquires), tries)
 			}

@@ -16,9 +16,10 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/redsync"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
@@ -124,11 +125,11 @@ type wrongType struct {
 	_ int // makes the size nonzero, so that each wrongType has its own address
 }
 
-func (*wrongType) Ask(_ context.Context, req pool.Request) (pool.Answer, error) {
-	if req.Op == pool.Acquire && !req.Explain {
-		return pool.Answer{State: pool.Other}, nil
+func (*wrongType) Ask(_ context.Context, req protocol.Request) (protocol.Answer, error) {
+	if req.Op == protocol.Acquire && !req.Explain {
+		return protocol.Answer{State: protocol.Other}, nil
 	}
-	return pool.Answer{}, &pool.ServerError{Message: "WRONGTYPE Operation against a key holding the wrong kind of value"}
+	return protocol.Answer{}, &pool.ServerError{Message: "WRONGTYPE Operation against a key holding the wrong kind of value"}
 }
 
 // If the context ends before the last try, the error is equal to ErrFailed, and matches the error of the context.
@@ -417,7 +418,7 @@ func TestGeneratorAndQueue(t *testing.T) {
 			if err := w.rs.NewMutex(name, append(test.options, redsync.WithTries(5))...).Lock(); !errors.Is(err, redsync.ErrFailed) {
 				w.Errorf("got %v, want ErrFailed", err)
 			}
-			waits := slices.ContainsFunc(w.faulty[0].Requests(), func(req pool.Request) bool { return req.Wait })
+			waits := slices.ContainsFunc(w.faulty[0].Requests(), func(req protocol.Request) bool { return req.Wait })
 			if waits != test.waits {
 				w.Errorf("with %d options, Lock waits in a queue: %v, want %v", len(test.options), waits, test.waits)
 			}
@@ -640,7 +641,7 @@ func TestNilContext(t *testing.T) {
 	})
 }
 
-var _ redis.Pool = native{pooltest.Wrap(memory.New())}
+var _ redis.Pool = native{protocoltest.Wrap(memory.New())}
 
 // Programs use the zero value of Mutex in their tests, so it must work without a server.
 func TestZeroMutex(t *testing.T) {
@@ -723,7 +724,7 @@ func TestNodeErrorsAreTheClients(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		dial := &net.OpError{Op: "dial", Err: errors.New("connection refused")}
 		for _, c := range []struct{ err, want error }{
-			{pool.NotSent(dial), dial},
+			{protocol.NotSent(dial), dial},
 			{&pool.ServerError{Message: "NOPERM", Err: dial}, dial},
 			{driver.Closed(io.EOF), io.EOF},
 			{fmt.Errorf("%w; the retry failed: %v", driver.Closed(io.EOF), dial), io.EOF},

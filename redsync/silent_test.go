@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/redsync"
 )
 
@@ -25,7 +25,7 @@ func (w *world) releaseSilently(newMutex replica) {
 		releases.Go(func() {
 			time.Sleep(450 * time.Millisecond)
 			for _, node := range w.nodes {
-				node.Ask(w.Context(), pool.Request{Op: pool.Release, Name: name, Value: m.Value()})
+				node.Ask(w.Context(), protocol.Request{Op: protocol.Release, Name: name, Value: m.Value()})
 			}
 		})
 	}

@@ -14,9 +14,9 @@ import (
 	redigo "github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/redsync"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
@@ -25,10 +25,10 @@ import (
 const nodeTimeout = expiry / 20
 
 // inZone returns a new process that reaches the node of its zone first. The function fault changes its link to the last node.
-func (w *world) inZone(zone int, fault func(*pooltest.Faulty)) *redsync.Redsync {
+func (w *world) inZone(zone int, fault func(*protocoltest.Faulty)) *redsync.Redsync {
 	var pools []redis.Pool
 	for i, node := range w.nodes {
-		link := pooltest.Wrap(node)
+		link := protocoltest.Wrap(node)
 		if i != zone {
 			link.Delay(time.Millisecond, time.Millisecond)
 		}
@@ -62,16 +62,16 @@ func (w *world) wantOneWinner(calls []func() error) {
 
 // acquires returns how many acquires node i has received from w.rs.
 func (w *world) acquires(i int) int {
-	others := func(req pool.Request) bool { return req.Op != pool.Acquire }
+	others := func(req protocol.Request) bool { return req.Op != protocol.Acquire }
 	return len(slices.DeleteFunc(w.faulty[i].Requests(), others))
 }
 
 // The processes are new, so they do not know which node has failed.
 func TestOneOfSimultaneousTriesWins(t *testing.T) {
-	faults := map[string]func(*pooltest.Faulty){
-		"healthy": func(*pooltest.Faulty) {},
-		"dead":    func(link *pooltest.Faulty) { link.Refuse(syscall.ECONNREFUSED) },
-		"hung":    (*pooltest.Faulty).Hang,
+	faults := map[string]func(*protocoltest.Faulty){
+		"healthy": func(*protocoltest.Faulty) {},
+		"dead":    func(link *protocoltest.Faulty) { link.Refuse(syscall.ECONNREFUSED) },
+		"hung":    (*protocoltest.Faulty).Hang,
 	}
 	tries := map[string]func(*redsync.Redsync) func() error{
 		"TryLock":   func(rs *redsync.Redsync) func() error { return rs.NewMutex(name).TryLock },
@@ -186,7 +186,7 @@ func TestLastTryOfEachGoroutineAsksTheNodes(t *testing.T) {
 type redigoConn struct {
 	redigo.Conn
 	node *memory.Node
-	link *pooltest.Faulty
+	link *protocoltest.Faulty
 	gets *atomic.Int32
 }
 
@@ -194,7 +194,7 @@ func (redigoConn) Err() error   { return nil }
 func (redigoConn) Close() error { return nil }
 
 func (c redigoConn) Do(command string, args ...any) (any, error) {
-	req := pool.Request{Op: pool.Release, Name: name, Expiry: expiry}
+	req := protocol.Request{Op: protocol.Release, Name: name, Expiry: expiry}
 	switch command {
 	case "": // the pool flushes the connection
 		return nil, nil
@@ -202,7 +202,7 @@ func (c redigoConn) Do(command string, args ...any) (any, error) {
 		c.gets.Add(1)
 		return c.node.Keys()[name], nil
 	case "SET":
-		req.Op, req.Value = pool.Acquire, args[1].(string)
+		req.Op, req.Value = protocol.Acquire, args[1].(string)
 	default:
 		if args[1] != 1 {
 			return nil, redigo.Error("NOPERM no helper keys")
@@ -211,9 +211,9 @@ func (c redigoConn) Do(command string, args ...any) (any, error) {
 	}
 	a, err := c.link.Ask(context.Background(), req)
 	switch {
-	case err != nil, a.State != pool.Yes && req.Op == pool.Acquire:
+	case err != nil, a.State != protocol.Yes && req.Op == protocol.Acquire:
 		return nil, err
-	case req.Op == pool.Acquire:
+	case req.Op == protocol.Acquire:
 		return "OK", nil
 	}
 	return int64(1), nil
@@ -223,7 +223,7 @@ func (c redigoConn) Do(command string, args ...any) (any, error) {
 func (w *world) withOwnPools(zone int, gets *atomic.Int32) *redsync.Redsync {
 	var pools []redis.Pool
 	for i, node := range w.nodes {
-		conn := redigoConn{node: node, link: pooltest.Wrap(node), gets: gets}
+		conn := redigoConn{node: node, link: protocoltest.Wrap(node), gets: gets}
 		if i != zone {
 			conn.link.Delay(time.Millisecond, time.Millisecond)
 		}
@@ -270,7 +270,7 @@ func TestNewcomerWithEnoughTriesDefersToWaiters(t *testing.T) {
 				if err := w.rs.NewMutex(name, c.options...).Lock(); err == nil {
 					w.Fatal("got the lock, want an error")
 				}
-				got := slices.ContainsFunc(w.faulty[0].Requests(), func(req pool.Request) bool { return req.Defers })
+				got := slices.ContainsFunc(w.faulty[0].Requests(), func(req protocol.Request) bool { return req.Defers })
 				if got != c.defers {
 					w.Errorf("got a request that defers: %t, want %t", got, c.defers)
 				}

@@ -7,8 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/redsync"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
@@ -17,12 +18,12 @@ import (
 // that nothing was sent.
 type redialing time.Duration
 
-func (d redialing) Ask(ctx context.Context, _ pool.Request) (pool.Answer, error) {
+func (d redialing) Ask(ctx context.Context, _ protocol.Request) (protocol.Answer, error) {
 	select {
 	case <-ctx.Done():
-		return pool.Answer{}, ctx.Err()
+		return protocol.Answer{}, ctx.Err()
 	case <-time.After(time.Duration(d)):
-		return pool.Answer{}, pool.ErrClosed
+		return protocol.Answer{}, pool.ErrClosed
 	}
 }
 
@@ -35,7 +36,7 @@ func (w *world) splitters(third func() redis.Pool) []*redsync.Redsync {
 	for zone := range 3 {
 		var pools []redis.Pool
 		for i, node := range w.nodes[:2] {
-			link := pooltest.Wrap(node)
+			link := protocoltest.Wrap(node)
 			link.Delay(time.Millisecond, time.Millisecond)
 			if i != zone {
 				link.Delay(2*time.Millisecond, 2*time.Millisecond)
@@ -78,9 +79,9 @@ func TestTicksBesideAFailedNodeWhoseLastAnswerWasSlow(t *testing.T) {
 	for _, period := range []time.Duration{3 * time.Second, 5 * time.Second} {
 		t.Run(period.String(), func(t *testing.T) {
 			inWorld(t, 3, func(w *world) {
-				var links []*pooltest.Faulty
+				var links []*protocoltest.Faulty
 				replicas := w.splitters(func() redis.Pool {
-					links = append(links, pooltest.Wrap(w.nodes[2]))
+					links = append(links, protocoltest.Wrap(w.nodes[2]))
 					return native{links[len(links)-1]}
 				})
 				w.faulty = append(w.faulty, links...)

@@ -6,7 +6,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/status"
 	"github.com/redlatch/redlatch/internal/dropin"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // The library reserves the names of helper keys, but the drop-in accepts those names, as redsync does. Break must be able to
@@ -23,7 +23,7 @@ func allowReservedName(m *redlatch.Mutex) {
 // protectHelperKey returns a *usageError if the key of l might be a helper key in use. Deleting such a key could reset
 // the fencing tokens of another lock.
 func protectHelperKey(l status.Lock) error {
-	if pool.IsHelperKey(l.Name) && l.Verdict == status.Held && !status.NamesHolder(l.Owner) {
+	if protocol.IsHelperKey(l.Name) && l.Verdict == status.Held && !status.NamesHolder(l.Owner) {
 		return usageErrorf("%q is reserved for a helper key, and names no holder: use the name of the lock", l.Name)
 	}
 	return nil

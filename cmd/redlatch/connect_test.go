@@ -19,7 +19,7 @@ import (
 	"github.com/alicebob/miniredis/v2"
 	"github.com/spf13/pflag"
 
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -138,7 +138,7 @@ func TestNodeTimeoutOfSubcommands(t *testing.T) {
 		if status, out := run(server.Addr(), "soon"); status != statusUsage || server.TotalConnectionCount() > 0 {
 			t.Errorf("%s: got status %d, %d connections and %q, want %d and none", test.args, status, server.TotalConnectionCount(), out, statusUsage)
 		}
-		hung := pooltest.NewProxy(t, server.Addr())
+		hung := protocoltest.NewProxy(t, server.Addr())
 		hung.Stop()
 		if status, out := run(hung.Addr(), "50ms"); status != test.status || !strings.Contains(out, "no answer within 0.05s") {
 			t.Errorf("%s: got status %d and %q, want %d and the node timeout", test.args, status, out, test.status)

@@ -16,7 +16,7 @@ import (
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/move"
 	"github.com/redlatch/redlatch/internal/owner"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A moveSite has the servers a, b and c. Their keys do not age.
@@ -141,7 +141,7 @@ func TestPreviousNotesNamesWithoutKeys(t *testing.T) {
 	t.Parallel()
 	s := newMoveSite(t)
 	s.set("ab", "app:job", "v", time.Hour)
-	s.set("ab", pool.PermitKey("pool", 1), "v", time.Hour)
+	s.set("ab", protocol.PermitKey("pool", 1), "v", time.Hour)
 	got := s.check(0, "a", "abc", "app:", "app:*", "app:job", "pool", "typo*")
 	s.wantParts(got, `note     no lock on the previous servers matches "app:", "typo*": `, "end a prefix with *")
 	s.deny('a', "SCAN")
@@ -173,7 +173,7 @@ func TestPreviousCountsEachReader(t *testing.T) {
 func TestPreviousFindsPermitsWithoutScan(t *testing.T) {
 	t.Parallel()
 	s := newMoveSite(t)
-	last := pool.PermitKey("job", pool.MaxPermits-1)
+	last := protocol.PermitKey("job", protocol.MaxPermits-1)
 	s.set("ab", "job", "v", time.Hour)
 	s.set("a", last, "w", time.Hour)
 	s.wantLocks("a", "abc", "job*", last)

@@ -14,17 +14,17 @@ import (
 	"github.com/alicebob/miniredis/v2"
 	miniserver "github.com/alicebob/miniredis/v2/server"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // readerOf returns the value of a reader with the given owner.
 func readerOf(text string) string {
-	return fmt.Sprintf("%s/ABCDEFGH%09x%s", text, crc32.ChecksumIEEE([]byte(text)), pool.ReaderSuffix)
+	return fmt.Sprintf("%s/ABCDEFGH%09x%s", text, crc32.ChecksumIEEE([]byte(text)), protocol.ReaderSuffix)
 }
 
 // setReaders lets readers with the given owners hold the lock "job".
 func setReaders(server *miniredis.Miniredis, owners ...string) {
-	setLock(server, "job", pool.ReadersMarker)
+	setLock(server, "job", protocol.ReadersMarker)
 	for _, text := range owners {
 		server.ZAdd("job:redlatch:{job}:readers", float64(time.Now().Add(time.Hour).UnixMilli()), readerOf(text))
 	}
@@ -78,7 +78,7 @@ func TestBreakReplacesTheMarker(t *testing.T) {
 	var namesMarker atomic.Bool // in the last script
 	server.Server().SetPreHook(func(_ *miniserver.Peer, command string, args ...string) bool {
 		if strings.HasPrefix(command, "EVAL") && slices.Contains(args, "job") {
-			namesMarker.Store(slices.Contains(args, pool.ReadersMarker))
+			namesMarker.Store(slices.Contains(args, protocol.ReadersMarker))
 		}
 		return false
 	})
@@ -89,6 +89,6 @@ func TestBreakReplacesTheMarker(t *testing.T) {
 }
 
 func TestBreakMarkerWithoutReadersOrExpiry(t *testing.T) {
-	useServer(t).Set("job", pool.ReadersMarker)
+	useServer(t).Set("job", protocol.ReadersMarker)
 	wantMatch(t, outputOf(t, 0, "break", "--yes", "--now", "job"), "job: held by readers, never expires\njob was released.+\n")
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/terminal"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/display"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // runFlags contains the values of the flags of redlatch run.
@@ -58,7 +58,7 @@ func newRun() *cobra.Command {
 	flags.StringVarP(&f.shell, "command", "c", "", "run this `text` with sh, or with bash if SHELL names it")
 	flags.Var(&f.once, "once", "stand by until one host has succeeded; skip for `seconds` from its start")
 	flags.BoolVarP(&f.shared, "shared", "s", false, "run as a reader, beside other readers")
-	flags.Var(&integer{&f.permits, 1, pool.MaxPermits}, "permits", "let this `number` of commands run at the same time, up to 1024")
+	flags.Var(&integer{&f.permits, 1, protocol.MaxPermits}, "permits", "let this `number` of commands run at the same time, up to 1024")
 	flags.Var(&f.grace, "grace", "wait this many `seconds` between SIGTERM and SIGKILL")
 	flags.Var(&f.expiry, "expiry", "unless it is renewed, the lock expires after this many `seconds`")
 	flags.Var(&f.minHold, "min-hold", "if the command succeeds, keep the lock for at least this many `seconds` (default 0)")

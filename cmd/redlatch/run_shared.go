@@ -5,7 +5,7 @@ package main
 import (
 	"github.com/spf13/pflag"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // sharedHelp is the part of the manual of redlatch run about --shared.
@@ -38,7 +38,7 @@ func (f *runFlags) checkShared(name string) error {
 		return usageErrorf("--shared cannot be combined with --permits %d: leave out one of them", f.permits)
 	case f.minHold > 0:
 		return usageErrorf("--shared cannot be combined with --min-hold %v: leave out one of them", &f.minHold)
-	case !pool.HasHelperKeys(name):
+	case !protocol.HasHelperKeys(name):
 		return usageErrorf("--shared does not support this name: use at most 1024 bytes, and braces only for a hash tag such as {user}")
 	}
 	return nil

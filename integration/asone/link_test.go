@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
@@ -22,7 +22,7 @@ const retryTime = 80 * time.Millisecond
 
 // A link connects one process to one server. It is safe for concurrent use.
 type link struct {
-	*pooltest.Faulty
+	*protocoltest.Faulty
 	trip    time.Duration
 	retries atomic.Bool // the server is in the state downSlowly
 
@@ -31,12 +31,12 @@ type link struct {
 }
 
 var (
-	_ pool.Listener = (*link)(nil)
-	_ redis.Pool    = (*link)(nil)
+	_ protocol.Listener = (*link)(nil)
+	_ redis.Pool        = (*link)(nil)
 )
 
 // Ask implements [pool.Pool].
-func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (l *link) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	if l.retries.Load() {
 		select {
 		case <-time.After(retryTime):

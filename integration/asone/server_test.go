@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // A state says whether a server works, or how it fails.
@@ -53,7 +53,7 @@ func (s *server) connect(zone int) *link {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := &link{
-		Faulty: pooltest.Wrap(s.store),
+		Faulty: protocoltest.Wrap(s.store),
 		trip:   trip + s.extraTrip,
 		random: rand.New(rand.NewPCG(uint64(s.zone), uint64(len(s.links)))),
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -18,17 +19,17 @@ var errFull = &pool.ServerError{Message: "OOM command not allowed when used memo
 
 // Ask implements [pool.Pool]. A full store answers as the scripts do on a full Redis, which rejects only a first write
 // that needs memory. The scripts of readers and of the queue for permits begin with a deletion, so they still work.
-func (s *store) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
-	needsMemory := req.Op == pool.Acquire && !req.AsReader && !req.OwnKey
+func (s *store) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+	needsMemory := req.Op == protocol.Acquire && !req.AsReader && !req.OwnKey
 	if !needsMemory || !s.full.Load() {
 		return s.Node.Ask(ctx, req)
 	}
 	entry, err := s.Node.Read(ctx, req)
 	if err != nil {
-		return pool.Answer{}, err
+		return protocol.Answer{}, err
 	}
 	if req.Wait && entry.Held { // wait.lua reports the holder, but cannot add the client to the queue
-		return pool.Answer{State: pool.Other, TTL: entry.TTL, Owner: entry.Value, Unwritable: true}, nil
+		return protocol.Answer{State: protocol.Other, TTL: entry.TTL, Owner: entry.Value, Unwritable: true}, nil
 	}
-	return pool.Answer{}, errFull
+	return protocol.Answer{}, errFull
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 )
 
 // buildCommand installs the redlatch command and its manual under a restrictive umask. It returns the directory that
@@ -218,7 +218,7 @@ func TestCommandAfterStall(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		proxy := pooltest.NewProxy(t, g.Nodes(t, 1)[0].Addr())
+		proxy := protocoltest.NewProxy(t, g.Nodes(t, 1)[0].Addr())
 		const stall, tries = 2 * time.Second, 5
 		for try := range tries {
 			proxy.Stop()

@@ -9,7 +9,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/admin"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // wantCheck runs redlatch check with a password, which can be empty. It compares the exit status and a part of the output.
@@ -30,7 +30,7 @@ func TestPreviousWithFewPermissions(t *testing.T) {
 		_, err := server.Do("ACL", "SETUSER", "locks", "on", ">Sesame", "~job*", "~exact", "+@all", "-scan")
 		s.must(err)
 	}
-	_, err := old.Do("SET", pool.PermitKey("job", 7), "value", "EX", 3600)
+	_, err := old.Do("SET", protocol.PermitKey("job", 7), "value", "EX", 3600)
 	s.must(err)
 	want := func(status int, part, name string) {
 		s.Helper()
@@ -53,7 +53,7 @@ func TestPreviousBehindSentinelAndInCluster(t *testing.T) {
 	cluster := []*servers.Server{s.start("127.0.0.1", servers.Local{Cluster: true}), s.start("127.0.0.1", servers.Local{Cluster: true})}
 	s.must(servers.FormCluster(cluster))
 	for _, server := range []*servers.Server{master, cluster[0]} {
-		_, err := server.Do("SET", pool.PermitKey("job", 7), "value", "EX", 3600)
+		_, err := server.Do("SET", protocol.PermitKey("job", 7), "value", "EX", 3600)
 		s.must(err)
 	}
 	for previous, part := range map[string]string{

@@ -14,7 +14,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 )
 
 // An operator runs the command against some servers.
@@ -85,7 +85,7 @@ func TestStuckLockOnThreeServers(t *testing.T) {
 			app.CloseAfter(t, c)
 			clients, addresses = append(clients, c), append(addresses, s.Addr())
 		}
-		hung := pooltest.NewProxy(t, addresses[2])
+		hung := protocoltest.NewProxy(t, addresses[2])
 		hung.Stop()
 		operator{t, strings.Join(addresses, ",")}.findAndBreak(func(name, value string) error {
 			return errors.Join(clients[0].Set(t.Context(), name, value, time.Hour).Err(), clients[1].Set(t.Context(), name, value, time.Hour).Err())

@@ -11,7 +11,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A demoted master that has not synchronized lacks the keys of the new master, or has outdated keys.
@@ -23,19 +23,19 @@ func TestDemotedMasterNeverSaysNo(t *testing.T) {
 		_, err = s[0].Do("REPLICAOF", "127.0.0.1", "1") // no server listens there, in the container
 		suite.Must(t, err)
 		node := app.Pools(t, s)[0]
-		for _, req := range []pool.Request{
-			{Op: pool.Acquire, Explain: true},
-			{Op: pool.Acquire, Wait: true},
-			{Op: pool.Acquire, Fenced: true, Guard: time.Hour},
-			{Op: pool.Extend},
-			{Op: pool.Extend, Fence: 7},
-			{Op: pool.Check},
-			{Op: pool.Release},
-			{Op: pool.Release, HandOver: true, Again: true},
-			{Op: pool.Release, RetainAs: "retained", RetainUntil: time.Now().Add(time.Hour)},
-			{Op: pool.Acquire, AsReader: true, Wait: true},
-			{Op: pool.Extend, AsReader: true},
-			{Op: pool.Release, AsReader: true, HandOver: true},
+		for _, req := range []protocol.Request{
+			{Op: protocol.Acquire, Explain: true},
+			{Op: protocol.Acquire, Wait: true},
+			{Op: protocol.Acquire, Fenced: true, Guard: time.Hour},
+			{Op: protocol.Extend},
+			{Op: protocol.Extend, Fence: 7},
+			{Op: protocol.Check},
+			{Op: protocol.Release},
+			{Op: protocol.Release, HandOver: true, Again: true},
+			{Op: protocol.Release, RetainAs: "retained", RetainUntil: time.Now().Add(time.Hour)},
+			{Op: protocol.Acquire, AsReader: true, Wait: true},
+			{Op: protocol.Extend, AsReader: true},
+			{Op: protocol.Release, AsReader: true, HandOver: true},
 		} {
 			for _, req.Name = range []string{"missing", "outdated"} {
 				req.Value, req.Expiry = "v", time.Minute

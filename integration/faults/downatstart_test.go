@@ -10,8 +10,8 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	rueidispool "github.com/redlatch/redlatch/pool/rueidis"
 	"github.com/redlatch/redlatch/pool/valkeygo"
 )
@@ -19,7 +19,7 @@ import (
 // With ForceSingleClient, a program starts while a server is down, and uses that server later, as docs/redlock.md says.
 func TestStartWhileAServerIsDown(t *testing.T) {
 	suite.OnNodesOf(t, suite.OldestAndNewest[1:], []int{3}, func(t *testing.T, nodes []*servers.Server) {
-		proxy := pooltest.NewProxy(t, nodes[2].Addr())
+		proxy := protocoltest.NewProxy(t, nodes[2].Addr())
 		proxy.Refuse()
 		address := []string{proxy.Addr()}
 		r, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: address, ForceSingleClient: true})

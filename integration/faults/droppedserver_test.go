@@ -12,9 +12,9 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/suite"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // A beforeCommand is a hook that calls a function before each single command.
@@ -73,7 +73,7 @@ func TestListBlamesNoClosedClientForAChangeOfARing(t *testing.T) {
 
 // Each of these clients reports the first call after Close, although the driver checks the error.
 func TestClosedClientsOfGoRedis(t *testing.T) {
-	addr := pooltest.NewServer(t).Addr()
+	addr := protocoltest.NewServer(t).Addr()
 	single := redis.NewClient(&redis.Options{Addr: addr})
 	app.CloseAfter(t, single)
 	pipeliner, err := single.AutoPipeline()

@@ -17,8 +17,8 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/goredis"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/pool/rueidis"
 )
 
@@ -30,7 +30,7 @@ func TestFailoverBehindAName(t *testing.T) {
 		s := g.Spare(t, 2)
 		suite.Must(t, s[1].Follow(s[0]))
 		awaitAge(t, s[1])
-		proxy := pooltest.NewProxy(t, s[0].Addr())
+		proxy := protocoltest.NewProxy(t, s[0].Addr())
 		idle := make(map[string]*redlatch.Locker)
 		var mu sync.Mutex
 		var turns []string // guarded by mu

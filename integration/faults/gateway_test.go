@@ -14,21 +14,21 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // A gateway stands between clients and a server, like a NAT. Clients connect to its Proxy.
 type gateway struct {
-	*pooltest.Proxy
+	*protocoltest.Proxy
 	server  string
-	mapping *pooltest.Proxy // carries the connections that the gateway will forget
+	mapping *protocoltest.Proxy // carries the connections that the gateway will forget
 }
 
 func newGateway(t testing.TB, s *servers.Server) *gateway {
-	mapping := pooltest.NewProxy(t, s.Addr())
+	mapping := protocoltest.NewProxy(t, s.Addr())
 	t.Cleanup(mapping.Refuse) // the commands on forgotten connections must never reach the server
-	return &gateway{pooltest.NewProxy(t, mapping.Addr()), s.Addr(), mapping}
+	return &gateway{protocoltest.NewProxy(t, mapping.Addr()), s.Addr(), mapping}
 }
 
 // stall holds back all data for the duration d. It returns at once.

@@ -15,6 +15,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/rueidis"
 	"github.com/redlatch/redlatch/pool/valkeygo"
@@ -56,8 +57,8 @@ func TestSentinelReplacesAHungMaster(t *testing.T) {
 		"hidden":    rueidis.NewPool(&hiddenRueidis{get: func() rueidisclient.Client { return hidden }}),
 		"valkey-go": valkeygo.NewPool(fork),
 	}
-	acquire := func(name string) (pool.Answer, error) {
-		return pools[name].Ask(suite.Context(t), pool.Request{Op: pool.Acquire, Name: name, Value: "v", Expiry: suite.Timeout})
+	acquire := func(name string) (protocol.Answer, error) {
+		return pools[name].Ask(suite.Context(t), protocol.Request{Op: protocol.Acquire, Name: name, Value: "v", Expiry: suite.Timeout})
 	}
 
 	suite.Must(t, master.Pause())
@@ -65,7 +66,7 @@ func TestSentinelReplacesAHungMaster(t *testing.T) {
 	defer calls.Wait()
 	for name := range pools {
 		calls.Go(func() {
-			if a, err := acquire(name); err != nil || a.State != pool.Yes {
+			if a, err := acquire(name); err != nil || a.State != protocol.Yes {
 				t.Errorf("%s: got %v, %v, want the lock", name, a.State, err)
 			}
 		})

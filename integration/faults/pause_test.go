@@ -16,6 +16,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
 	dropin "github.com/redlatch/redlatch/redsync"
@@ -190,7 +191,7 @@ func (m *member) await(t *testing.T, name string) (grant func() (time.Time, erro
 
 // wantPause returns an error unless err tells the reason of a pause, and how long the pause lasts.
 func wantPause(err error, reason string) error {
-	left := pool.QuarantineLeft(err)
+	left := protocol.QuarantineLeft(err)
 	if !errors.Is(err, pool.ErrQuarantined) || left <= 0 || left > longPause+time.Second {
 		return fmt.Errorf("got %v with %v left, want ErrQuarantined and at most %v", err, left, longPause+time.Second)
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/suite"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/goredis"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/pool/rueidis"
 	"github.com/redlatch/redlatch/pool/valkeygo"
 	"github.com/redlatch/redlatch/redsync"
@@ -47,7 +47,7 @@ func TestTooManyRedirectionsAreTemporary(t *testing.T) {
 
 // redirectingServer returns the address of a Redis Cluster of one server, which redirects each acquire to itself.
 func redirectingServer(t *testing.T) string {
-	s := pooltest.NewServer(t)
+	s := protocoltest.NewServer(t)
 	host, port, err := net.SplitHostPort(s.Addr())
 	suite.Must(t, err)
 	s.Answer("CLUSTER", fmt.Sprintf("*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n+%s\r\n:%s", host, port))

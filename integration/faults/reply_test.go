@@ -13,14 +13,14 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
 // A lossyPool is a pool of connections to a server. The connections lead through a proxy that can drop replies.
 type lossyPool struct {
-	proxy       *pooltest.Proxy
+	proxy       *protocoltest.Proxy
 	pool        *redis.Pool
 	unreachable atomic.Bool // if true, attempts to connect fail
 }
@@ -47,7 +47,7 @@ func (l *lossyPool) dial() (redis.Conn, error) {
 // node.
 func lossyLocker(t *testing.T, nodes []*servers.Server) (*redlatch.Locker, *lossyPool) {
 	t.Helper()
-	link := &lossyPool{proxy: pooltest.NewProxy(t, nodes[0].Addr())}
+	link := &lossyPool{proxy: protocoltest.NewProxy(t, nodes[0].Addr())}
 	link.pool = app.Closing(t, &redis.Pool{MaxIdle: 1, Dial: link.dial})
 	pools := append([]pool.Pool{redigo.NewPool(link.pool)}, app.Pools(t, nodes[1:])...)
 	return redlatch.New(pools...), link

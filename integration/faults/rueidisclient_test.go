@@ -6,6 +6,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -17,7 +18,7 @@ func TestRueidisClientsEndWithTheirTest(t *testing.T) {
 			t.Helper()
 			for name, p := range pools {
 				for range 50 { // many more than a client has connections
-					if _, err := p.Ask(t.Context(), pool.Request{Op: pool.Check, Name: "lock", Value: "value", Timeout: suite.Timeout}); err == nil {
+					if _, err := p.Ask(t.Context(), protocol.Request{Op: protocol.Check, Name: "lock", Value: "value", Timeout: suite.Timeout}); err == nil {
 						t.Errorf("%s: the server has answered", name)
 						break
 					}

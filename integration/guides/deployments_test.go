@@ -17,9 +17,9 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	dropingoredis8 "github.com/redlatch/redlatch/redsync/redis/goredis/v8"
 )
 
@@ -32,7 +32,7 @@ func TestDeployments(t *testing.T) {
 		sentinel := g.Sentinel(t, s[1], s[0])
 		wantRow(t, "One server", app.PoolsOfUser(t, []string{s[0].Addr()}, ""))
 		wantRow(t, "Sentinel", app.PoolsOfUser(t, []string{sentinel}, "mymaster"))
-		wantRow(t, "TCP proxy", app.PoolsOfUser(t, []string{pooltest.NewProxy(t, s[0].Addr()).Addr()}, ""))
+		wantRow(t, "TCP proxy", app.PoolsOfUser(t, []string{protocoltest.NewProxy(t, s[0].Addr()).Addr()}, ""))
 
 		shards := map[string]string{"a": s[0].Addr(), "b": s[1].Addr()}
 		ring9 := goredis9.NewRing(&goredis9.RingOptions{Addrs: shards, Username: "locks", Password: "password"})

@@ -15,7 +15,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // docs/design.md lists the commands that a server receives while two clients acquire a lock in turn. The test
@@ -72,7 +72,7 @@ func receivedCommands(t *testing.T, s *servers.Server) string {
 	admin.Do(t, s, "ECHO", "over")
 
 	names := []string{a.Value(), "A", b.Value(), "B", `"`, ""}
-	for name, script := range pool.Scripts() {
+	for name, script := range protocol.Scripts() {
 		names = append(names, script.Hash, name+".lua")
 	}
 	inbox, times := regexp.MustCompile(`redlatch-\w{26}`), regexp.MustCompile(`\b\d+( 89700 queue)|\b\d{16}\b`)

@@ -22,7 +22,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/recipes"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 )
 
 // The code of package recipes works on real servers.
@@ -129,7 +129,7 @@ func TestServiceRecipe(t *testing.T) {
 		if out, err := exec.Command("go", "build", "-o", program, "../recipes/service").CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
-		address := pooltest.UnusedAddr(t)
+		address := protocoltest.UnusedAddr(t)
 		cmd := exec.Command(program)
 		cmd.Env = append(os.Environ(), "REDIS="+nodes[0].Addr(), "LISTEN="+address)
 		if err := cmd.Start(); err != nil {

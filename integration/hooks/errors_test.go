@@ -14,7 +14,7 @@ import (
 	"github.com/redis/rueidis/rueidiscompat"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/valkeygo"
 	"github.com/redlatch/redlatch/redsync"
 	"github.com/redlatch/redlatch/redsync/redis"
@@ -68,7 +68,7 @@ func withEachWording(t *testing.T, test func(t *testing.T, addr string, w wordin
 	for name, w := range wordings {
 		for _, refusal := range refusals {
 			t.Run(fmt.Sprintf("%s/%.9s", name, refusal), func(t *testing.T) {
-				server := pooltest.NewServer(t)
+				server := protocoltest.NewServer(t)
 				server.RefuseHelperKeys(refusal)
 				server.Answer("GET", "$-1") // as if the key had just expired
 				test(t, server.Addr(), w)

@@ -10,10 +10,11 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	goredis8 "github.com/redlatch/redlatch/redsync/redis/goredis/v8"
 )
 
@@ -60,7 +61,7 @@ var scarceClients = map[string]func(t *testing.T, addr string, h hook) (newPool 
 }
 
 func acquire(ctx context.Context, node pool.Pool, name string) error {
-	_, err := node.Ask(ctx, pool.Request{Op: pool.Acquire, Name: name, Value: "value", Expiry: time.Hour, Timeout: patience})
+	_, err := node.Ask(ctx, protocol.Request{Op: protocol.Acquire, Name: name, Value: "value", Expiry: time.Hour, Timeout: patience})
 	return err
 }
 
@@ -69,7 +70,7 @@ func TestPrintedTryWithoutAConnectionIsNotSent(t *testing.T) {
 		for how, show := range printers {
 			for when, h := range observers(show) {
 				t.Run(library+"/"+how+"/"+when, func(t *testing.T) {
-					newPool, occupy := open(t, pooltest.NewServer(t).Addr(), h)
+					newPool, occupy := open(t, protocoltest.NewServer(t).Addr(), h)
 					must(t, acquire(t.Context(), newPool(), "first"))
 					must(t, occupy())
 					err := acquire(scope.WithQueueLimit(t.Context(), 2*time.Millisecond), newPool(), "second")
@@ -98,7 +99,7 @@ func TestChangedTryMayHaveBeenSent(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			server := pooltest.NewServer(t)
+			server := protocoltest.NewServer(t)
 			node := goredis.NewPool(hook9(func(ctx context.Context, cmd redis.Cmder, next redis.ProcessHook) error {
 				_ = cmd.String()
 				if cmd.Args()[1] == "first" {

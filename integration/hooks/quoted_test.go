@@ -13,7 +13,7 @@ import (
 	original9 "github.com/go-redsync/redsync/v4/redis/goredis/v9"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/redsync"
 	goredis9 "github.com/redlatch/redlatch/redsync/redis/goredis/v9"
 )
@@ -44,7 +44,7 @@ func TestQuotedReplyDecidesNothing(t *testing.T) {
 			for _, sends := range []bool{false, true} {
 				t.Run(fmt.Sprintf("%s/%s/sent=%v", name, reply, sends), func(t *testing.T) {
 					failure := errors.New("another command has failed: " + reply)
-					addr := pooltest.NewServer(t).Addr()
+					addr := protocoltest.NewServer(t).Addr()
 					newMutex := func() *redsync.Mutex {
 						rs := open(failOnce(failure, sends).client(t, addr))
 						lockOnce(t, rs)

@@ -17,6 +17,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
 )
@@ -96,7 +97,7 @@ func wantCopiesIgnored(t *testing.T, u clusterUser, master *servers.Server) {
 	members, err := redis.Strings(master.Do("ZRANGE", w.mutex.Name()+":redlatch:queue", -1, -1))
 	suite.Must(t, err)
 	inbox, value, _ := strings.Cut(members[0], " ")
-	message := pool.Handoff{Booking: 1, Value: value}.Message()
+	message := protocol.Handoff{Booking: 1, Value: value}.Message()
 
 	start := time.Now()
 	admin.Do(t, master, "CONFIG", "RESETSTAT")
@@ -177,18 +178,18 @@ func TestBookingOfAnotherTenant(t *testing.T) {
 			_, err := subscription.Receive(ctx)
 			suite.Must(t, err)
 
-			_, err = tenants[0].Ask(ctx, pool.Request{
-				Op: pool.Acquire, Name: name, Value: "waiter", Expiry: time.Hour,
+			_, err = tenants[0].Ask(ctx, protocol.Request{
+				Op: protocol.Acquire, Name: name, Value: "waiter", Expiry: time.Hour,
 				Wait: true, Listens: true, Inbox: inbox, Booking: number, BookedFor: time.Hour,
 			})
 			suite.Must(t, err)
-			_, err = tenants[releaser].Ask(ctx, pool.Request{
-				Op: pool.Release, Name: name, Value: "holder", HandOver: true, Booking: number + 1,
+			_, err = tenants[releaser].Ask(ctx, protocol.Request{
+				Op: protocol.Release, Name: name, Value: "holder", HandOver: true, Booking: number + 1,
 			})
 			suite.Must(t, err)
 			message, err := subscription.ReceiveMessage(ctx)
 			suite.Must(t, err)
-			if granted := pool.ParseHandoff(message.Payload).Booking == number; granted != (releaser == 0) {
+			if granted := protocol.ParseHandoff(message.Payload).Booking == number; granted != (releaser == 0) {
 				t.Errorf("tenant %d releases: got the message %q, want a grant only from tenant 0", releaser, message.Payload)
 			}
 		}
@@ -208,7 +209,7 @@ func TestBookingIsRefused(t *testing.T) {
 				if log := fmt.Sprintf("%s", admin.Do(t, nodes[0], "ACL", "LOG")); !strings.Contains(log, ":booking") {
 					t.Errorf("got the ACL log %s, want a refusal of the booking", log)
 				}
-				if loaded := admin.Do(t, nodes[0], "SCRIPT", "EXISTS", pool.Scripts()["claim"].Hash); loaded.([]any)[0] != int64(0) {
+				if loaded := admin.Do(t, nodes[0], "SCRIPT", "EXISTS", protocol.Scripts()["claim"].Hash); loaded.([]any)[0] != int64(0) {
 					t.Error("a client has waited without the wait queue")
 				}
 			})

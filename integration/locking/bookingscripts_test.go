@@ -13,6 +13,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/admin"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
@@ -39,23 +40,23 @@ func newBookedServer(t *testing.T, server *servers.Server) *bookedServer {
 	}}
 	t.Cleanup(func() { client.Close() })
 	s := &bookedServer{t, server, redigo.NewPool(client), redis.PubSubConn{Conn: conn}}
-	s.wants(pool.Yes, bookingOf("holder"))
-	s.wants(pool.Other, bookingOf("a"))
-	s.wants(pool.Other, bookingOf("b"))
+	s.wants(protocol.Yes, bookingOf("holder"))
+	s.wants(protocol.Other, bookingOf("a"))
+	s.wants(protocol.Other, bookingOf("b"))
 	return s
 }
 
 // bookingOf returns the request number 7 of a client. Its durations outlast the test.
-func bookingOf(value string) pool.Request {
-	return pool.Request{
-		Op: pool.Acquire, Name: "k", Value: value, Expiry: time.Hour,
+func bookingOf(value string) protocol.Request {
+	return protocol.Request{
+		Op: protocol.Acquire, Name: "k", Value: value, Expiry: time.Hour,
 		Wait: true, Again: true, Inbox: "in", Listens: true, Booking: 7, BookedFor: time.Hour,
 	}
 }
 
-var grantingRelease = pool.Request{Op: pool.Release, Name: "k", Value: "holder", HandOver: true, Booking: 9}
+var grantingRelease = protocol.Request{Op: protocol.Release, Name: "k", Value: "holder", HandOver: true, Booking: 9}
 
-func (s *bookedServer) wants(want pool.State, req pool.Request) {
+func (s *bookedServer) wants(want protocol.State, req protocol.Request) {
 	s.Helper()
 	if got, err := s.node.Ask(s.Context(), req); got.State != want || err != nil {
 		s.Fatalf("%v by %q: got %+v, %v, want %v", req.Op, req.Value, got, err, want)
@@ -99,13 +100,13 @@ func TestBookingScriptsOnARealServer(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				s := newBookedServer(t, g.Nodes(t, 1)[0])
 				admin.Do(t, s.server, test.command, test.args...)
-				s.wants(pool.Other, bookingOf("a"))
-				s.wants(pool.Other, bookingOf("b"))
-				s.wants(pool.Yes, grantingRelease)
+				s.wants(protocol.Other, bookingOf("a"))
+				s.wants(protocol.Other, bookingOf("b"))
+				s.wants(protocol.Yes, grantingRelease)
 				if got := s.messages(); !slices.Equal(got, test.messages) {
 					t.Errorf("got the messages %q, want %q", got, test.messages)
 				}
-				if ttl := admin.Do(t, s.server, "PTTL", "k").(int64); (ttl > pool.Reservation.Milliseconds()) != test.grants {
+				if ttl := admin.Do(t, s.server, "PTTL", "k").(int64); (ttl > protocol.Reservation.Milliseconds()) != test.grants {
 					t.Errorf("got a time to live of %d ms, want a grant: %v", ttl, test.grants)
 				}
 				if got, _ := redis.Strings(s.server.Do("ZRANGE", queue, 0, -1)); !slices.Equal(got, []string{"in b"}) {

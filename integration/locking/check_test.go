@@ -20,17 +20,18 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
 func TestRegistrar(t *testing.T) {
 	suite.OnNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
-		p := app.Pools(t, nodes)[0].(pool.Registrar)
-		pooltest.RunRegistrar(t, p)
+		p := app.Pools(t, nodes)[0].(protocol.Registrar)
+		protocoltest.RunRegistrar(t, p)
 		admin.Do(t, nodes[0], "FLUSHALL")
-		pooltest.RunRegistrarKnown(t, p)
+		protocoltest.RunRegistrarKnown(t, p)
 	})
 }
 

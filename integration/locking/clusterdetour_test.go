@@ -10,7 +10,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // The drivers for rueidis and valkey-go close the extra connection of a detour. These libraries panic if a batch of
@@ -33,7 +33,7 @@ func TestDetourWhileASlotMoves(t *testing.T) {
 		}
 		pools := app.PoolsOfUser(t, []string{from.Addr(), to.Addr()}, "")
 		for _, library := range []string{"rueidis", "valkey-go"} {
-			check := pool.Request{Op: pool.Check, Name: name, Value: "value", Timeout: suite.Timeout}
+			check := protocol.Request{Op: protocol.Check, Name: name, Value: "value", Timeout: suite.Timeout}
 			_, err := pools[library].Ask(suite.Context(t), check)
 			suite.Must(t, err)
 			before := connections()

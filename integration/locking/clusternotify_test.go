@@ -18,7 +18,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/internal/driver"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
@@ -97,7 +97,7 @@ func subscribersOf(t *testing.T, s *servers.Server, channel string) int64 {
 func (w clusterWait) notified(t *testing.T, master *servers.Server) bool {
 	t.Helper()
 	w.inbox(t, master)
-	release := pool.Request{Op: pool.Release, Name: w.mutex.Name(), Value: "holder", HandOver: true}
+	release := protocol.Request{Op: protocol.Release, Name: w.mutex.Name(), Value: "holder", HandOver: true}
 	_, err := redigo.NewPool(app.RedigoPool(t, master)).Ask(suite.Context(t), release)
 	suite.Must(t, err)
 	suite.Must(t, <-w.done)
@@ -190,13 +190,13 @@ func wantOneSubscriptionEach(t *testing.T, masters []*servers.Server, replica *s
 		wantSubscriptions(1)
 		name := "nightly-" + tagsOfMasters[0] + "0" + strings.Fields(u.library)[0]
 		admin.Do(t, masters[0], "SET", name, "holder")
-		dead := pool.Request{Op: pool.Acquire, Name: name, Value: "dead", Expiry: time.Hour, Wait: true, Inbox: "redlatch-dead", Listens: true}
-		if a, err := u.node.Ask(ctx, dead); a.State != pool.Other || err != nil {
+		dead := protocol.Request{Op: protocol.Acquire, Name: name, Value: "dead", Expiry: time.Hour, Wait: true, Inbox: "redlatch-dead", Listens: true}
+		if a, err := u.node.Ask(ctx, dead); a.State != protocol.Other || err != nil {
 			t.Fatalf("%s: got %+v, %v, want a place in the queue", u.library, a, err)
 		}
 		kill()
 		wantSubscriptions(0)
-		_, err := u.node.Ask(suite.Context(t), pool.Request{Op: pool.Release, Name: name, Value: "holder", HandOver: true})
+		_, err := u.node.Ask(suite.Context(t), protocol.Request{Op: protocol.Release, Name: name, Value: "holder", HandOver: true})
 		suite.Must(t, err)
 		if owner := admin.Do(t, masters[0], "GET", name); owner != nil {
 			t.Errorf("%s: the lock is reserved for %s", u.library, owner)

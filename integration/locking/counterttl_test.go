@@ -13,7 +13,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // wantCounter checks the time to live of a counter, which a slow test can have reduced by ten minutes.
@@ -75,7 +75,7 @@ func TestCounterTTLWithATokenAheadOfTheClock(t *testing.T) {
 func TestTokensRiseAfterTheCounterHasExpired(t *testing.T) {
 	suite.OnNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
 		p, ctx := app.Pools(t, nodes)[0], suite.Context(t)
-		req := pool.Request{Op: pool.Acquire, Name: "k", Value: "v", Expiry: time.Millisecond, Fenced: true, CounterTTL: time.Millisecond}
+		req := protocol.Request{Op: protocol.Acquire, Name: "k", Value: "v", Expiry: time.Millisecond, Fenced: true, CounterTTL: time.Millisecond}
 		req.Fence = uint64(time.Now().Add(100 * time.Millisecond).UnixMicro())
 		first, err := p.Ask(ctx, req)
 		suite.Must(t, err)

@@ -8,7 +8,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 )
 
 // Every driver fulfils the contract of pool.Pool, even if the network fails. To save time, each driver is tested on
@@ -22,12 +22,12 @@ func TestConformance(t *testing.T) {
 			}
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
-				pooltest.RunNetwork(t, addr, app.Drivers[name])
+				protocoltest.RunNetwork(t, addr, app.Drivers[name])
 			})
 			if slices.Contains(app.SubscribingDrivers, name) {
 				t.Run("listening/"+name, func(t *testing.T) {
 					t.Parallel()
-					pooltest.RunListening(t, addr, app.Drivers[name])
+					protocoltest.RunListening(t, addr, app.Drivers[name])
 				})
 			}
 		}

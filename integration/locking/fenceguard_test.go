@@ -13,6 +13,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
@@ -39,7 +40,7 @@ func TestUnexpectedDataInFenceAndGuardKeys(t *testing.T) {
 					req.Wait = wait
 					a, err := node.Ask(suite.Context(t), req)
 					var refusal *pool.ServerError
-					if !errors.As(err, &refusal) || !strings.Contains(err.Error(), what) || a != (pool.Answer{}) {
+					if !errors.As(err, &refusal) || !strings.Contains(err.Error(), what) || a != (protocol.Answer{}) {
 						t.Errorf("%q, waiting %v: got %+v, %v, want an error that contains %s", set, wait, a, err, what)
 					}
 					if exists, err := redis.Bool(s.Do("EXISTS", "lock")); exists || err != nil {
@@ -48,8 +49,8 @@ func TestUnexpectedDataInFenceAndGuardKeys(t *testing.T) {
 				}
 				admin.Do(t, s, "SET", "lock", "v", "PX", 1000_000)
 				extend := app.FencedAndGuarded
-				extend.Op, extend.Fence = pool.Extend, 7
-				if a, err := node.Ask(suite.Context(t), extend); err != nil || a.State != pool.Yes || key == fenceKey && a.Fence != 0 {
+				extend.Op, extend.Fence = protocol.Extend, 7
+				if a, err := node.Ask(suite.Context(t), extend); err != nil || a.State != protocol.Yes || key == fenceKey && a.Fence != 0 {
 					t.Errorf("%q: Extend: got %+v, %v, want yes, and no token if the counter is unusable", set, a, err)
 				}
 				if ttl := admin.TimeToLive(t, s, "lock"); ttl > 900*time.Second {
@@ -68,7 +69,7 @@ func TestFenceAndGuardForbidden(t *testing.T) {
 	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
 		suite.Must(t, app.AwaitVote(t, s, "before", time.Second))
-		ask := func(req pool.Request, rules ...any) error {
+		ask := func(req protocol.Request, rules ...any) error {
 			t.Helper()
 			admin.Do(t, s, "DEL", "lock")
 			admin.Do(t, s, "ACL", append([]any{"SETUSER", "app", "reset", "on", ">secret", "+@all"}, rules...)...)
@@ -76,7 +77,7 @@ func TestFenceAndGuardForbidden(t *testing.T) {
 				return redis.Dial("tcp", s.Addr(), redis.DialUsername("app"), redis.DialPassword("secret"))
 			}})
 			a, err := redigo.NewPool(p).Ask(suite.Context(t), req)
-			if err == nil && (a.State != pool.Yes || (a.Fence > 0) != req.Fenced || a.Guarded != (req.Guard > 0)) {
+			if err == nil && (a.State != protocol.Yes || (a.Fence > 0) != req.Fenced || a.Guarded != (req.Guard > 0)) {
 				t.Errorf("%v: got %+v, want yes, with the token and the guard of the request", rules, a)
 			}
 			if exists, _ := redis.Bool(s.Do("EXISTS", "lock")); exists != (err == nil) {
@@ -90,7 +91,7 @@ func TestFenceAndGuardForbidden(t *testing.T) {
 			fencedAndGuarded, fenced, guarded, plain := app.FencedAndGuarded, fenced, guarded, plain
 			fencedAndGuarded.Wait, fenced.Wait, guarded.Wait, plain.Wait = wait, wait, wait, wait
 			for _, test := range []struct {
-				req   pool.Request
+				req   protocol.Request
 				rules []any
 				want  string // a part of the error's text; "" if Acquire succeeds
 			}{
@@ -139,27 +140,27 @@ func TestFullServerKeepsLocks(t *testing.T) {
 	suite.OnImages(t, suite.OldestAndNewest, func(t *testing.T, g *servers.Group) {
 		s := g.Spare(t, 1)[0]
 		node := app.Pools(t, []*servers.Server{s})[0]
-		ask := func(op pool.Op, fence uint64) (pool.Answer, error) {
-			return node.Ask(suite.Context(t), pool.Request{Op: op, Name: "lock", Value: "v", Expiry: time.Minute, Timeout: suite.Timeout, Fence: fence})
+		ask := func(op protocol.Op, fence uint64) (protocol.Answer, error) {
+			return node.Ask(suite.Context(t), protocol.Request{Op: op, Name: "lock", Value: "v", Expiry: time.Minute, Timeout: suite.Timeout, Fence: fence})
 		}
-		want := func(what string, op pool.Op, fence uint64) {
+		want := func(what string, op protocol.Op, fence uint64) {
 			t.Helper()
-			if a, err := ask(op, fence); err != nil || a.State != pool.Yes {
+			if a, err := ask(op, fence); err != nil || a.State != protocol.Yes {
 				t.Errorf("%s, with the token %d: %v: got %v, %v, want yes", what, fence, op, a.State, err)
 			}
 		}
 		high := uint64(time.Now().Add(time.Hour).UnixMicro())
 		for _, fence := range []uint64{0, high} {
-			want("before", pool.Acquire, fence)
+			want("before", protocol.Acquire, fence)
 			admin.Do(t, s, "CONFIG", "SET", "maxmemory", "1")
-			want("full", pool.Extend, fence)
+			want("full", protocol.Extend, fence)
 			admin.Do(t, s, "DEL", fenceKey)
-			want("full, without a counter", pool.Extend, fence)
+			want("full, without a counter", protocol.Extend, fence)
 			if next, err := redis.String(s.Do("GET", fenceKey)); fence > 0 && !strings.HasPrefix(next, strconv.FormatUint(fence, 10)) {
 				t.Errorf("the counter is %q, %v, want the token %d", next, err, fence)
 			}
-			want("full", pool.Release, fence)
-			if a, err := ask(pool.Acquire, fence); err == nil {
+			want("full", protocol.Release, fence)
+			if a, err := ask(protocol.Acquire, fence); err == nil {
 				t.Errorf("a full server has granted a lock: %v", a.State)
 			}
 			admin.Do(t, s, "CONFIG", "SET", "maxmemory", "0")

@@ -16,6 +16,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
 	"github.com/redlatch/redlatch/pool/rueidis"
@@ -55,20 +56,20 @@ func TestGuardRefusesWithoutErrorReplies(t *testing.T) {
 func wantGuardRefusals(t *testing.T, p pool.Pool) {
 	ctx := suite.Context(t)
 	var requests sync.WaitGroup
-	for _, req := range []pool.Request{
+	for _, req := range []protocol.Request{
 		{}, {Wait: true}, {Fenced: true}, {AsReader: true}, {AsReader: true, Wait: true},
 		{Fenced: true, CounterTTL: time.Hour}, {Fenced: true, CounterTTL: time.Hour, Wait: true},
 	} {
-		req.Op, req.Name, req.Value = pool.Acquire, "guarded", "v"
+		req.Op, req.Name, req.Value = protocol.Acquire, "guarded", "v"
 		req.Expiry, req.Timeout, req.Guard = time.Minute, suite.Timeout, time.Hour
 		requests.Go(func() {
-			if a, err := p.Ask(ctx, req); a.State == pool.Yes || pool.QuarantineLeft(err) == 0 {
+			if a, err := p.Ask(ctx, req); a.State == protocol.Yes || protocol.QuarantineLeft(err) == 0 {
 				t.Errorf("%+v: got %v, %v, want ErrQuarantined", req, a.State, err)
 			}
 		})
 	}
 	requests.Wait()
-	if err := p.(pool.Inspector).Guard(ctx, suite.Timeout, "guarded", time.Hour); pool.QuarantineLeft(err) == 0 {
+	if err := p.(protocol.Inspector).Guard(ctx, suite.Timeout, "guarded", time.Hour); protocol.QuarantineLeft(err) == 0 {
 		t.Errorf("Guard: got %v, want ErrQuarantined", err)
 	}
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 )
 
 // A client first joins the wait queue as a polling client, and then as a listening client. If the first request takes
@@ -30,7 +30,7 @@ func TestLateRequestLeavesNoEntryInTheQueue(t *testing.T) {
 			t.Run(cause, func(t *testing.T) {
 				nodes := g.Nodes(t, 1)
 				server := app.Pools(t, nodes)[0]
-				link := &lateLink{Faulty: pooltest.Wrap(server), copies: cause == "sent twice"}
+				link := &lateLink{Faulty: protocoltest.Wrap(server), copies: cause == "sent twice"}
 				link.FailListen(errors.New("no subscription yet"))
 				holder := app.ClosingLocker(t, app.Locker(t, nodes)).NewMutex("lock", app.LongTimeout)
 				app.Lock(t, holder)
@@ -67,18 +67,18 @@ func TestLateRequestLeavesNoEntryInTheQueue(t *testing.T) {
 
 // A lateLink keeps the first request to join the wait queue of "lock", so that a test can deliver this request later.
 type lateLink struct {
-	*pooltest.Faulty
+	*protocoltest.Faulty
 	copies bool // a copy of the request reaches the server at once
-	late   atomic.Pointer[pool.Request]
+	late   atomic.Pointer[protocol.Request]
 }
 
 // Ask implements [pool.Pool].
-func (l *lateLink) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (l *lateLink) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	if !req.Wait || req.Name != "lock" || !l.late.CompareAndSwap(nil, &req) {
 		return l.Faulty.Ask(ctx, req)
 	}
 	if !l.copies {
-		return pool.Answer{}, pool.NoAnswer(req.Timeout)
+		return protocol.Answer{}, protocol.NoAnswer(req.Timeout)
 	}
 	a, err := l.Faulty.Ask(ctx, req)
 	a.Resent = true

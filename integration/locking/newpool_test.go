@@ -16,8 +16,8 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
-	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	dropin "github.com/redlatch/redlatch/redsync"
 	dropinredis "github.com/redlatch/redlatch/redsync/redis"
 	dropingoredis8 "github.com/redlatch/redlatch/redsync/redis/goredis/v8"
@@ -28,7 +28,7 @@ import (
 
 // Pools over the same connections report the same shared client, even if their wrappers, copies and adapters are new.
 func TestSharedClient(t *testing.T) {
-	addr := pooltest.NewServer(t).Addr()
+	addr := protocoltest.NewServer(t).Addr()
 	v9 := goredis9.NewClient(&goredis9.Options{Addr: addr})
 	app.CloseAfter(t, v9)
 	v8 := goredis8.NewClient(&goredis8.Options{Addr: addr})
@@ -72,7 +72,7 @@ func TestSharedClient(t *testing.T) {
 		{redigoWrapper{redigo}, dropinredigo.NewPool(redigo)},
 	} {
 		got := driver.SharedClient(test.client, driver.UnwrapAny(reflect.ValueOf(test.client)))
-		if want := test.want.(pool.Sharer).SharedClient(); got != want {
+		if want := test.want.(protocol.Sharer).SharedClient(); got != want {
 			t.Errorf("%T: got the shared client %T, want %T", test.client, got, want)
 		}
 	}
@@ -80,7 +80,7 @@ func TestSharedClient(t *testing.T) {
 
 // BenchmarkNewPool measures what a program pays if it creates a pool and a Redsync for each request.
 func BenchmarkNewPool(b *testing.B) {
-	addr := pooltest.NewServer(b).Addr()
+	addr := protocoltest.NewServer(b).Addr()
 	client := goredis9.NewClient(&goredis9.Options{Addr: addr})
 	app.CloseAfter(b, client)
 	cluster := goredis9.NewClusterClient(&goredis9.ClusterOptions{Addrs: []string{addr}})

@@ -12,26 +12,27 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // wantPass checks that the release of each of two permits removes a waiting client from the queue, for an offer.
 func wantPass(t *testing.T, p pool.Pool, name string) {
-	ask := func(req pool.Request) pool.Answer {
+	ask := func(req protocol.Request) protocol.Answer {
 		req.Timeout, req.Expiry = suite.Timeout, 10*suite.Timeout
 		a, err := p.Ask(suite.Context(t), req)
 		suite.Must(t, err)
 		return a
 	}
 	for permit := range 2 {
-		key := pool.PermitKey(name, permit)
-		ask(pool.Request{Op: pool.Acquire, Name: key, Value: "holder"})
-		ask(pool.Request{Op: pool.Check, Name: name, Value: "next", Permits: &pool.PermitRequest{Permits: 2}})
-		pass := &pool.Pass{Name: name, Value: "ticket", Permits: 2, Permit: permit}
-		if a := ask(pool.Request{Op: pool.Release, Name: key, Value: "holder", HandOver: true, Pass: pass}); a.State != pool.Yes || a.Permits == nil {
+		key := protocol.PermitKey(name, permit)
+		ask(protocol.Request{Op: protocol.Acquire, Name: key, Value: "holder"})
+		ask(protocol.Request{Op: protocol.Check, Name: name, Value: "next", Permits: &protocol.PermitRequest{Permits: 2}})
+		pass := &protocol.Pass{Name: name, Value: "ticket", Permits: 2, Permit: permit}
+		if a := ask(protocol.Request{Op: protocol.Release, Name: key, Value: "holder", HandOver: true, Pass: pass}); a.State != protocol.Yes || a.Permits == nil {
 			t.Errorf("%s: got %+v, want a release with an offer", key, a)
 		}
-		left := ask(pool.Request{Op: pool.Check, Name: name, Value: "next", Permits: &pool.PermitRequest{Permits: 2, Leave: true}})
+		left := ask(protocol.Request{Op: protocol.Check, Name: name, Value: "next", Permits: &protocol.PermitRequest{Permits: 2, Leave: true}})
 		if offers := left.Permits.Offers; len(offers) != 1 || offers[0].Permit != permit {
 			t.Errorf("%s: got the offers %v, want that of the permit %d", key, offers, permit)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -26,7 +27,7 @@ func (u setupUser) permitKey(permit int) string {
 	if u.hook != nil {
 		own = strings.TrimPrefix(own, u.hook(u.ctx))
 	}
-	return strings.TrimPrefix(pool.PermitKey(own+"export", permit), own)
+	return strings.TrimPrefix(protocol.PermitKey(own+"export", permit), own)
 }
 
 // seekers returns the members of the permits' wait queue on all servers.
@@ -110,8 +111,8 @@ func TestPermitsOnAReplica(t *testing.T) {
 		admin.Do(t, nodes[0], "REPLICAOF", "127.0.0.1", "1") // no server listens on this address
 		defer nodes[0].Promote()
 		for _, leave := range []bool{false, true} {
-			a, err := app.Pools(t, nodes)[0].Ask(suite.Context(t), pool.Request{
-				Op: pool.Check, Name: "lock", Value: "v", Timeout: suite.Timeout, Permits: &pool.PermitRequest{Permits: 2, Count: 2, Leave: leave},
+			a, err := app.Pools(t, nodes)[0].Ask(suite.Context(t), protocol.Request{
+				Op: protocol.Check, Name: "lock", Value: "v", Timeout: suite.Timeout, Permits: &protocol.PermitRequest{Permits: 2, Count: 2, Leave: leave},
 			})
 			if refusal := new(pool.ServerError); !errors.As(err, &refusal) || !strings.HasPrefix(refusal.Message, "READONLY ") {
 				t.Errorf("got %+v, %v, want READONLY", a, err)

@@ -19,6 +19,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
@@ -40,13 +41,13 @@ func onQueue(t *testing.T, test func(q queue)) {
 	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
 		q := queue{t, s, reservingPool(t, s), "lock"}
-		q.want(pool.Yes, q.acquire("holder", nil))
+		q.want(protocol.Yes, q.acquire("holder", nil))
 		test(q)
 	})
 }
 
 // ask sends a request for the lock to the node, and returns the answer; an error ends the test.
-func (q queue) ask(req pool.Request) pool.Answer {
+func (q queue) ask(req protocol.Request) protocol.Answer {
 	q.t.Helper()
 	req.Name, req.Expiry, req.Timeout = q.name, time.Minute, suite.Timeout
 	a, err := q.node.Ask(context.Background(), req)
@@ -56,16 +57,16 @@ func (q queue) ask(req pool.Request) pool.Answer {
 	return a
 }
 
-func (q queue) want(state pool.State, a pool.Answer) {
+func (q queue) want(state protocol.State, a protocol.Answer) {
 	q.t.Helper()
 	if a.State != state {
 		q.t.Fatalf("got %+v, want %v", a, state)
 	}
 }
 
-func (q queue) acquire(value string, change func(*pool.Request)) pool.Answer {
+func (q queue) acquire(value string, change func(*protocol.Request)) protocol.Answer {
 	q.t.Helper()
-	req := pool.Request{Op: pool.Acquire, Value: value, Wait: true}
+	req := protocol.Request{Op: protocol.Acquire, Value: value, Wait: true}
 	if change != nil {
 		change(&req)
 	}
@@ -75,8 +76,8 @@ func (q queue) acquire(value string, change func(*pool.Request)) pool.Answer {
 // join asks for the lock, and checks that the client has joined the wait queue.
 func (q queue) join(value, inbox string, waited time.Duration) {
 	q.t.Helper()
-	a := q.acquire(value, func(req *pool.Request) { req.Inbox, req.Listens, req.Waited = inbox, inbox != "", waited })
-	if a.State != pool.Other || a.Place != pool.Joined || a.Owner == "" || a.TTL <= 0 {
+	a := q.acquire(value, func(req *protocol.Request) { req.Inbox, req.Listens, req.Waited = inbox, inbox != "", waited })
+	if a.State != protocol.Other || a.Place != protocol.Joined || a.Owner == "" || a.TTL <= 0 {
 		q.t.Fatalf("%q joins: got %+v, want the answer for a client that has just joined the queue", value, a)
 	}
 }
@@ -84,15 +85,15 @@ func (q queue) join(value, inbox string, waited time.Duration) {
 // retry asks for the lock again, and checks the client's place in the wait queue.
 func (q queue) retry(value, inbox string, listens bool, place int) {
 	q.t.Helper()
-	a := q.acquire(value, func(req *pool.Request) { req.Inbox, req.Listens, req.Again = inbox, listens, true })
-	if a.State != pool.Other || a.Place != place {
+	a := q.acquire(value, func(req *protocol.Request) { req.Inbox, req.Listens, req.Again = inbox, listens, true })
+	if a.State != protocol.Other || a.Place != place {
 		q.t.Errorf("%q retries: got %+v, want the place %d", value, a, place)
 	}
 }
 
-func (q queue) release(value string, change func(*pool.Request)) pool.Answer {
+func (q queue) release(value string, change func(*protocol.Request)) protocol.Answer {
 	q.t.Helper()
-	req := pool.Request{Op: pool.Release, Value: value, HandOver: true}
+	req := protocol.Request{Op: protocol.Release, Value: value, HandOver: true}
 	if change != nil {
 		change(&req)
 	}
@@ -106,8 +107,8 @@ func (q queue) wantMembers(want ...string) {
 	if err != nil || !slices.Equal(got, want) {
 		q.t.Errorf("got the queue %q, %v, want %q", got, err, want)
 	}
-	if ttl := admin.TimeToLive(q.t, q.server, queueKey); len(want) > 0 && (ttl <= 0 || ttl > pool.QueueTTL) {
-		q.t.Errorf("the queue expires in %v, want %v", ttl, pool.QueueTTL)
+	if ttl := admin.TimeToLive(q.t, q.server, queueKey); len(want) > 0 && (ttl <= 0 || ttl > protocol.QueueTTL) {
+		q.t.Errorf("the queue expires in %v, want %v", ttl, protocol.QueueTTL)
 	}
 }
 
@@ -130,17 +131,17 @@ func (q queue) wantFree() {
 }
 
 // longReservation changes the scripts that hand a lock to the next client in the queue. A changed script reserves the
-// lock for 90 s instead of [pool.Reservation], because a busy machine can delay a test for longer than
-// [pool.Reservation]. 90 s is more than the expiry of the locks in these tests.
+// lock for 90 s instead of [protocol.Reservation], because a busy machine can delay a test for longer than
+// [protocol.Reservation]. 90 s is more than the expiry of the locks in these tests.
 //
 // The changed script must have the same length as the original. The replacement is made in the encoded command, which
 // already states the length of the script.
 var longReservation = func() *strings.Replacer {
 	const longer = "'PX', 9e4)"
-	original := fmt.Sprintf("'PX', %d)", pool.Reservation.Milliseconds())
+	original := fmt.Sprintf("'PX', %d)", protocol.Reservation.Milliseconds())
 	replacements := []string{original, longer}
 	for _, name := range []string{"handover", "wait"} {
-		script := pool.Scripts()[name]
+		script := protocol.Scripts()[name]
 		text := strings.ReplaceAll(script.Text, original, longer)
 		if text == script.Text || len(text) != len(script.Text) {
 			panic(name + ".lua does not contain " + original)
@@ -176,7 +177,7 @@ func (q queue) listen(inbox string) <-chan string {
 	ctx, cancel := context.WithCancel(context.Background())
 	subscribed, notifications, done := make(chan struct{}), make(chan string, 100), make(chan error, 1)
 	go func() {
-		done <- q.node.(pool.Listener).Listen(ctx, inbox, func() { close(subscribed) }, func(value string) { notifications <- value })
+		done <- q.node.(protocol.Listener).Listen(ctx, inbox, func() { close(subscribed) }, func(value string) { notifications <- value })
 	}()
 	q.t.Cleanup(func() {
 		cancel()
@@ -217,15 +218,15 @@ func TestQueueIsOrderedByWaitingTime(t *testing.T) {
 		owner := "holder"
 		for _, next := range []string{"b", "c", "a"} {
 			q.retry(next, "", false, 1)
-			q.want(pool.Yes, q.release(owner, nil))
+			q.want(protocol.Yes, q.release(owner, nil))
 			q.wantFree()
-			q.want(pool.Yes, q.acquire(next, func(req *pool.Request) { req.Again = true }))
+			q.want(protocol.Yes, q.acquire(next, func(req *protocol.Request) { req.Again = true }))
 			if ttl := admin.TimeToLive(t, q.server, q.name); ttl > time.Minute {
 				t.Errorf("got time to live %v, want at most a minute", ttl)
 			}
 			owner = next
 		}
-		q.want(pool.Yes, q.release(owner, nil))
+		q.want(protocol.Yes, q.release(owner, nil))
 		expect.NothingLeft(t, []*servers.Server{q.server})
 	})
 }
@@ -235,10 +236,10 @@ func TestQueueReservesForAnAnnouncedPoll(t *testing.T) {
 	onQueue(t, func(q queue) {
 		expect.Eventually(t, "a release comes before the announced poll", func() bool {
 			admin.Do(t, q.server, "SET", q.name, "holder", "PX", 60000)
-			q.acquire("a", func(req *pool.Request) { req.Again, req.Waited, req.PollsWithin = true, time.Hour, time.Second })
-			q.want(pool.Yes, q.release("holder", nil))
-			a := q.ask(pool.Request{Op: pool.Check, Value: "a"})
-			return a.State == pool.Yes && a.TTL > pool.Reservation && a.TTL <= time.Second+10*time.Millisecond
+			q.acquire("a", func(req *protocol.Request) { req.Again, req.Waited, req.PollsWithin = true, time.Hour, time.Second })
+			q.want(protocol.Yes, q.release("holder", nil))
+			a := q.ask(protocol.Request{Op: protocol.Check, Value: "a"})
+			return a.State == protocol.Yes && a.TTL > protocol.Reservation && a.TTL <= time.Second+10*time.Millisecond
 		})
 	})
 }
@@ -253,10 +254,10 @@ func TestReleaseToNamedClient(t *testing.T) {
 		q.join("c", "in", time.Second)
 		owner := "holder"
 		for _, test := range []struct{ next, receiver string }{{"in c", "c"}, {"in holder", "a"}, {" b", "b"}, {"in a", ""}} {
-			q.want(pool.Yes, q.release(owner, func(req *pool.Request) { req.Next = test.next }))
+			q.want(protocol.Yes, q.release(owner, func(req *protocol.Request) { req.Next = test.next }))
 			if test.receiver != "" {
 				q.wantReserved(test.receiver)
-				q.want(pool.Yes, q.acquire(test.receiver, nil))
+				q.want(protocol.Yes, q.acquire(test.receiver, nil))
 			}
 			owner = test.receiver
 		}
@@ -275,14 +276,14 @@ func TestQueueNotifiesListeners(t *testing.T) {
 		q.retry("a", "in", true, 1)
 		q.retry("b", "in", true, 3)
 		q.wantMembers(" poller", "in a", "in b")
-		q.want(pool.Yes, q.release("holder", func(req *pool.Request) { req.Next = "in a" }))
+		q.want(protocol.Yes, q.release("holder", func(req *protocol.Request) { req.Next = "in a" }))
 		q.wantNotification(notifications, "a")
-		a := q.acquire("a", func(req *pool.Request) { req.Inbox, req.Listens, req.ReportNext = "in", true, true })
-		if a.State != pool.Yes || a.Next != " poller" {
+		a := q.acquire("a", func(req *protocol.Request) { req.Inbox, req.Listens, req.ReportNext = "in", true, true })
+		if a.State != protocol.Yes || a.Next != " poller" {
 			t.Errorf("got %+v, want the client that polls as the next one", a)
 		}
 		q.wantMembers(" poller", "in b")
-		q.want(pool.Yes, q.release("a", nil))
+		q.want(protocol.Yes, q.release("a", nil))
 		q.wantNotification(notifications, "b")
 	})
 }
@@ -299,12 +300,12 @@ func TestQueueSkipsEndedProcesses(t *testing.T) {
 		q.wantMembers("in a")
 		addEnded("2")
 		addEnded("3")
-		q.want(pool.Yes, q.release("holder", nil))
+		q.want(protocol.Yes, q.release("holder", nil))
 		q.wantNotification(notifications, "a")
-		q.want(pool.Yes, q.acquire("a", nil))
+		q.want(protocol.Yes, q.acquire("a", nil))
 		addEnded("4")
 		// The client in req.Next was never in the queue.
-		q.want(pool.Yes, q.release("a", func(req *pool.Request) { req.Next = "ended 0" }))
+		q.want(protocol.Yes, q.release("a", func(req *protocol.Request) { req.Next = "ended 0" }))
 		expect.NothingLeft(t, []*servers.Server{q.server})
 	})
 }
@@ -320,13 +321,13 @@ func TestClientsLeaveQueue(t *testing.T) {
 		q.retry("b", "in", false, 2)
 		q.wantMembers("in a", " b")
 		for _, value := range []string{"a", "b"} {
-			q.want(pool.Other, q.ask(pool.Request{Op: pool.Release, Value: value, Again: true, Inbox: "in"}))
+			q.want(protocol.Other, q.ask(protocol.Request{Op: protocol.Release, Value: value, Again: true, Inbox: "in"}))
 		}
 		q.wantMembers()
 		q.join("a", "in", 0)
-		q.want(pool.Yes, q.release("holder", nil))
-		q.want(pool.Yes, q.ask(pool.Request{Op: pool.Release, Value: "a", Again: true, Inbox: "in"}))
-		q.want(pool.Absent, q.ask(pool.Request{Op: pool.Release, Value: "a", Again: true, Inbox: "in"}))
+		q.want(protocol.Yes, q.release("holder", nil))
+		q.want(protocol.Yes, q.ask(protocol.Request{Op: protocol.Release, Value: "a", Again: true, Inbox: "in"}))
+		q.want(protocol.Absent, q.ask(protocol.Request{Op: protocol.Release, Value: "a", Again: true, Inbox: "in"}))
 		expect.NothingLeft(t, []*servers.Server{q.server})
 	})
 }
@@ -340,29 +341,29 @@ func TestFirstClientLeavesQueue(t *testing.T) {
 		for i, value := range []string{"a", "b", "c", "d"} {
 			q.join(value, "in", time.Duration(4-i)*time.Hour)
 		}
-		leave := func(value string, want pool.State, more counts) {
+		leave := func(value string, want protocol.State, more counts) {
 			t.Helper()
 			q.release("another", nil) // makes the server load the script
 			admin.Do(t, q.server, "CONFIG", "RESETSTAT")
-			q.want(want, q.ask(pool.Request{Op: pool.Release, Value: value, Again: true, HandOver: want == pool.Yes, Inbox: "in"}))
+			q.want(want, q.ask(protocol.Request{Op: protocol.Release, Value: value, Again: true, HandOver: want == protocol.Yes, Inbox: "in"}))
 			wanted := counts{"evalsha": 1, "get": 1, "zrange": 2, "zrem": 1}
-			if want != pool.Yes {
+			if want != protocol.Yes {
 				wanted["set"] = 1 // changes nothing, but a replica would refuse it
 			}
 			maps.Copy(wanted, more)
 			wantCounts(t, q.server, value+" leaves", wanted)
 		}
-		leave("b", pool.Other, nil)
-		leave("another", pool.Other, counts{"zrange": 3}) // the server searches for an entry of another process
-		leave("a", pool.Other, counts{"publish": 1})
+		leave("b", protocol.Other, nil)
+		leave("another", protocol.Other, counts{"zrange": 3}) // the server searches for an entry of another process
+		leave("a", protocol.Other, counts{"publish": 1})
 		q.wantNotification(notifications, "c")
 		admin.Do(t, q.server, "ZADD", queueKey, 1, "in holder")
-		leave("holder", pool.Yes, counts{"zrange": 3, "zrem": 2, "publish": 1, "set": 1})
+		leave("holder", protocol.Yes, counts{"zrange": 3, "zrem": 2, "publish": 1, "set": 1})
 		q.wantNotification(notifications, "c")
 		q.wantReserved("c")
 		q.wantMembers("in d")
-		leave("d", pool.Other, nil)
-		leave("c", pool.Yes, counts{"zrange": 3, "del": 1})
+		leave("d", protocol.Other, nil)
+		leave("c", protocol.Yes, counts{"zrange": 3, "del": 1})
 		if n := len(notifications); n > 0 {
 			t.Errorf("got %d more notifications, want none", n)
 		}
@@ -378,7 +379,7 @@ func TestQueueWithOddNames(t *testing.T) {
 		notifications := q.listen("in%S*")
 		values := []string{" ", "  two  spaces ", "a\x00b\x00", "\r\n$3\r\n", "\xff\xfe\x80", "%s%d", "鍵"}
 		for _, q.name = range []string{"two spaces", "{a}{b}} {c", "a\x00b", "a\r\n", "\xff\xfe", "鍵", "*?[a]\\"} {
-			q.want(pool.Yes, q.acquire("holder", nil))
+			q.want(protocol.Yes, q.acquire("holder", nil))
 			for i, value := range values {
 				q.join(value, "in%S*", time.Duration(len(values)-i)*time.Hour)
 			}
@@ -387,23 +388,23 @@ func TestQueueWithOddNames(t *testing.T) {
 			}
 			owner := "holder"
 			for _, value := range values {
-				if a := q.acquire("visitor", func(req *pool.Request) { req.Inbox = "x" }); a.Owner != owner {
+				if a := q.acquire("visitor", func(req *protocol.Request) { req.Inbox = "x" }); a.Owner != owner {
 					t.Errorf("the owner is %q, want %q", a.Owner, owner)
 				}
-				q.want(pool.Other, q.ask(pool.Request{Op: pool.Release, Value: "visitor", Again: true, Inbox: "x"}))
-				q.want(pool.Yes, q.release(owner, nil))
+				q.want(protocol.Other, q.ask(protocol.Request{Op: protocol.Release, Value: "visitor", Again: true, Inbox: "x"}))
+				q.want(protocol.Yes, q.release(owner, nil))
 				q.wantNotification(notifications, value)
-				q.want(pool.Yes, q.acquire(value, func(req *pool.Request) { req.Inbox, req.Again = "in%S*", true }))
+				q.want(protocol.Yes, q.acquire(value, func(req *protocol.Request) { req.Inbox, req.Again = "in%S*", true }))
 				owner = value
 			}
-			q.want(pool.Yes, q.release(owner, nil))
+			q.want(protocol.Yes, q.release(owner, nil))
 		}
 		for _, q.name = range []string{"", "}", "{}", "a}b", "a{"} { // locks with these names have no queue
-			q.want(pool.Yes, q.acquire("holder", nil))
-			if a := q.acquire("a", nil); a.State != pool.Other || a.Place != 0 {
+			q.want(protocol.Yes, q.acquire("holder", nil))
+			if a := q.acquire("a", nil); a.State != protocol.Other || a.Place != 0 {
 				t.Errorf("%q: got %+v, want no place", q.name, a)
 			}
-			q.want(pool.Yes, q.release("holder", nil))
+			q.want(protocol.Yes, q.release("holder", nil))
 		}
 		expect.NothingLeft(t, []*servers.Server{s})
 	})
@@ -414,16 +415,16 @@ func TestQueueNeedsFewCommands(t *testing.T) {
 	onQueue(t, func(q queue) {
 		notifications := q.listen("in")
 		q.join("a", "in", time.Hour) // makes the server load the script
-		q.want(pool.Yes, q.release("holder", nil))
+		q.want(protocol.Yes, q.release("holder", nil))
 		q.wantNotification(notifications, "a")
-		q.want(pool.Yes, q.acquire("a", nil))
+		q.want(protocol.Yes, q.acquire("a", nil))
 		admin.Do(t, q.server, "CONFIG", "RESETSTAT")
 
 		q.join("b", "in", 0)
 		wantCounts(q.t, q.server, "joining", counts{"evalsha": 1, "get": 1, "set": 1, "pubsub|numsub": 1, "pttl": 1, "time": 1, "zadd": 1, "pexpire": 1})
-		q.want(pool.Yes, q.release("a", nil))
+		q.want(protocol.Yes, q.release("a", nil))
 		wantCounts(q.t, q.server, "handing over", counts{"evalsha": 1, "get": 1, "zrange": 1, "zrem": 1, "publish": 1, "set": 1})
-		q.want(pool.Yes, q.acquire("b", func(req *pool.Request) { req.Inbox, req.Listens, req.Again = "in", true, true }))
+		q.want(protocol.Yes, q.acquire("b", func(req *protocol.Request) { req.Inbox, req.Listens, req.Again = "in", true, true }))
 		wantCounts(q.t, q.server, "claiming", counts{"evalsha": 1, "get": 1, "set": 1})
 		q.wantNotification(notifications, "b")
 	})
@@ -461,20 +462,20 @@ func TestQueueWithoutPermissions(t *testing.T) {
 			limited := q.withPermissions(test.rules...)
 			what := fmt.Sprint(test.rules)
 			for range 2 { // in the second iteration, the driver remembers that the server has refused the command
-				a := limited.acquire("a", func(req *pool.Request) { req.Again = true })
-				if a.State != pool.Other || (a.Place > 0) != test.queued {
+				a := limited.acquire("a", func(req *protocol.Request) { req.Again = true })
+				if a.State != protocol.Other || (a.Place > 0) != test.queued {
 					t.Errorf("%s: waiting: got %+v, want a place in the queue: %v", what, a, test.queued)
 				}
 			}
-			q.want(pool.Yes, q.ask(pool.Request{Op: pool.Release, Value: "holder"}))
-			q.want(pool.Yes, limited.acquire("limited", nil))
-			q.want(pool.Yes, limited.release("limited", nil))
+			q.want(protocol.Yes, q.ask(protocol.Request{Op: protocol.Release, Value: "holder"}))
+			q.want(protocol.Yes, limited.acquire("limited", nil))
+			q.want(protocol.Yes, limited.release("limited", nil))
 			q.wantFree()
-			q.want(pool.Yes, q.acquire("holder", nil))
+			q.want(protocol.Yes, q.acquire("holder", nil))
 
 			ctx, cancel := context.WithTimeout(context.Background(), suite.Timeout)
-			err := limited.node.(pool.Listener).Listen(ctx, "in", cancel, func(string) {})
-			if errors.Is(err, pool.ErrNoNotifications) == test.listen || test.listen && !errors.Is(err, context.Canceled) {
+			err := limited.node.(protocol.Listener).Listen(ctx, "in", cancel, func(string) {})
+			if errors.Is(err, protocol.ErrNoNotifications) == test.listen || test.listen && !errors.Is(err, context.Canceled) {
 				t.Errorf("%s: listening: got %v, want notifications: %v", what, err, test.listen)
 			}
 			cancel()
@@ -488,9 +489,9 @@ func TestQueueWithoutPublishPermission(t *testing.T) {
 		limited := q.withPermissions("~*", "&*", "+@all", "-publish")
 		q.listen("in")
 		q.join("a", "in", 0)
-		q.want(pool.Yes, q.ask(pool.Request{Op: pool.Release, Value: "holder"}))
-		q.want(pool.Yes, limited.acquire("limited", nil))
-		q.want(pool.Yes, limited.release("limited", nil))
+		q.want(protocol.Yes, q.ask(protocol.Request{Op: protocol.Release, Value: "holder"}))
+		q.want(protocol.Yes, limited.acquire("limited", nil))
+		q.want(protocol.Yes, limited.release("limited", nil))
 		q.wantFree()
 		q.wantMembers("in a")
 	})
@@ -502,7 +503,7 @@ func TestQueueKeyOfAnotherType(t *testing.T) {
 	onQueue(t, func(q queue) {
 		admin.Do(t, q.server, "RPUSH", "list", "x")
 		for range 2 {
-			_, err := q.node.Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: "list", Value: "a", Expiry: time.Minute, Timeout: suite.Timeout, Wait: true})
+			_, err := q.node.Ask(context.Background(), protocol.Request{Op: protocol.Acquire, Name: "list", Value: "a", Expiry: time.Minute, Timeout: suite.Timeout, Wait: true})
 			var refusal *pool.ServerError
 			if !errors.As(err, &refusal) {
 				t.Errorf("got %v, want a ServerError", err)
@@ -511,10 +512,10 @@ func TestQueueKeyOfAnotherType(t *testing.T) {
 		q.join("a", "", 0) // the queues of other locks still work
 		admin.Do(t, q.server, "DEL", queueKey)
 		admin.Do(t, q.server, "SET", queueKey, "another's")
-		if a := q.acquire("a", nil); a.State != pool.Other || a.Place != 0 {
+		if a := q.acquire("a", nil); a.State != protocol.Other || a.Place != 0 {
 			t.Errorf("the queue's key has another type: got %+v, want no place", a)
 		}
-		q.want(pool.Yes, q.release("holder", nil))
+		q.want(protocol.Yes, q.release("holder", nil))
 		if got := admin.Do(t, q.server, "EXISTS", q.name); got != int64(0) {
 			t.Errorf("got %v keys after the release, want none", got)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -63,7 +64,7 @@ func TestRestartGuardRefusesReaderOfStaleMarker(t *testing.T) {
 		app.HoldLock(t, app.ClosingLocker(t, app.Locker(t, old)).With(app.LongTimeout, guard))
 		suite.Must(t, p.Replica.Promote())
 		promoted := []*servers.Server{p.Replica}
-		expect.Held(t, promoted, "lock", pool.ReadersMarker)
+		expect.Held(t, promoted, "lock", protocol.ReadersMarker)
 
 		late := app.ReadersOn(t, promoted).With(redlatch.WithNoWait())
 		expect.ErrorIs(t, "with the guard", late.Do(t.Context(), "lock", app.NoWork, guard), pool.ErrQuarantined)

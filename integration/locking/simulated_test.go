@@ -18,6 +18,7 @@ import (
 	"github.com/redlatch/redlatch/integration/lab/sim"
 	"github.com/redlatch/redlatch/integration/scripts"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -56,7 +57,7 @@ func TestSimulatedPermitsMatchRealServer(t *testing.T) {
 				args := permitCommand(r)
 				commands = append(commands, describeCommand(args))
 				want, got := describePermits(real.Do(args[0].(string), args[1:]...)), describePermits(double.Do(args...))
-				if time.Since(start) > pool.Reservation/2 {
+				if time.Since(start) > protocol.Reservation/2 {
 					break // an offer may have lapsed on only one of the servers
 				}
 				if got != want {
@@ -73,20 +74,20 @@ func permitCommand(r *rand.Rand) []any {
 	name, permit := sim.Locks()[0], r.IntN(permits)
 	switch r.IntN(6) {
 	case 0:
-		return scriptCommand("acquire", pool.PermitKey(name, permit), "holder", longMilliseconds)
+		return scriptCommand("acquire", protocol.PermitKey(name, permit), "holder", longMilliseconds)
 	case 1:
-		return scriptCommand("release", pool.PermitKey(name, permit), "holder")
+		return scriptCommand("release", protocol.PermitKey(name, permit), "holder")
 	}
 	client := r.IntN(5)
 	if r.IntN(4) == 0 {
-		return recordedCommand(pool.Request{
-			Op: pool.Release, Name: pool.PermitKey(name, permit), Value: "holder", Inbox: "in", HandOver: true,
-			Pass: &pool.Pass{Name: name, Value: fmt.Sprint("client", client), Permits: permits, Permit: permit},
+		return recordedCommand(protocol.Request{
+			Op: protocol.Release, Name: protocol.PermitKey(name, permit), Value: "holder", Inbox: "in", HandOver: true,
+			Pass: &protocol.Pass{Name: name, Value: fmt.Sprint("client", client), Permits: permits, Permit: permit},
 		}, true)
 	}
-	return recordedCommand(pool.Request{
-		Op: pool.Check, Name: name, Value: fmt.Sprint("client", client), Inbox: "in", Waited: time.Duration(client-2) * time.Minute,
-		Permits: &pool.PermitRequest{
+	return recordedCommand(protocol.Request{
+		Op: protocol.Check, Name: name, Value: fmt.Sprint("client", client), Inbox: "in", Waited: time.Duration(client-2) * time.Minute,
+		Permits: &protocol.PermitRequest{
 			Permits: permits, First: permit, Count: r.IntN(permits + 1),
 			Collect: r.IntN(2) == 0, Decline: r.IntN(4) == 0, Leave: r.IntN(4) == 0,
 		},
@@ -118,7 +119,7 @@ type double interface {
 }
 
 // scriptServer adapts the fake server in package scripts to the interface named double.
-type scriptServer struct{ pool.Commander }
+type scriptServer struct{ protocol.Commander }
 
 func (s scriptServer) Do(args ...any) (any, error) {
 	reply, _, err := s.Commander.Do(context.Background(), time.Minute, args...)
@@ -165,7 +166,7 @@ func (c *twoServers) begin() {
 	c.fences = [2]map[any]int64{make(map[any]int64), make(map[any]int64)}
 	admin.Do(c, c.real, "FLUSHALL")
 	name := sim.Locks()[0]
-	guarded := recordedCommand(pool.Request{Op: pool.Acquire, Name: name, Value: "a", Expiry: time.Minute, Guard: time.Millisecond}, true)
+	guarded := recordedCommand(protocol.Request{Op: protocol.Acquire, Name: name, Value: "a", Expiry: time.Minute, Guard: time.Millisecond}, true)
 	for _, do := range []func(args []any) (any, error){
 		func(args []any) (any, error) { return c.real.Do(args[0].(string), args[1:]...) },
 		func(args []any) (any, error) { return c.double.Do(args...) },
@@ -186,7 +187,7 @@ func (c *twoServers) begin() {
 
 // mayHaveLapsed reports whether the servers may differ by now because of their clocks. Nothing that the commands store
 // lasts for a shorter time than a reservation.
-func (c *twoServers) mayHaveLapsed() bool { return time.Since(c.began) > pool.Reservation*2/3 }
+func (c *twoServers) mayHaveLapsed() bool { return time.Since(c.began) > protocol.Reservation*2/3 }
 
 // do sends a command to both servers, and checks that the replies are the same unless something may have lapsed. It
 // describes the reply of the real server.
@@ -244,7 +245,7 @@ const highFence = 4_000_000_000_000_000
 
 func isVoteScript(script any) bool {
 	for _, name := range []string{"vote+acquire", "vote+wait"} {
-		if s := pool.Scripts()[name]; script == s.Text || script == s.Hash {
+		if s := protocol.Scripts()[name]; script == s.Text || script == s.Hash {
 			return true
 		}
 	}
@@ -259,7 +260,7 @@ const longMilliseconds = int64(3_600_000)
 // scriptCommand returns the command that runs a script. The command contains the text of the script, so it works even
 // if the server has not loaded the script.
 func scriptCommand(name string, args ...any) []any {
-	return append([]any{"EVAL", pool.Scripts()[name].Text, int64(1)}, args...)
+	return append([]any{"EVAL", protocol.Scripts()[name].Text, int64(1)}, args...)
 }
 
 // randomCommand returns a random command that package pool can send, or a command that deletes the server's scripts.
@@ -270,7 +271,7 @@ func randomCommand(r *rand.Rand) []any {
 	script := func(name string, args ...any) []any {
 		all := scriptCommand(name, args...)
 		if r.IntN(4) != 0 {
-			all[0], all[1] = "EVALSHA", pool.Scripts()[name].Hash
+			all[0], all[1] = "EVALSHA", protocol.Scripts()[name].Hash
 		}
 		return all
 	}
@@ -306,10 +307,10 @@ func readerOrWriterCommand(r *rand.Rand) []any {
 	if r.IntN(4) == 0 {
 		return recordedCommand(req, false)
 	}
-	req.AsReader, req.Value = true, values[r.IntN(len(values))]+pool.ReaderSuffix
+	req.AsReader, req.Value = true, values[r.IntN(len(values))]+protocol.ReaderSuffix
 	req.Expiry *= time.Duration(1 + r.IntN(3))
 	if r.IntN(2) == 0 {
-		req.Op = []pool.Op{pool.Acquire, pool.Extend, pool.Check, pool.Release}[r.IntN(4)]
+		req.Op = []protocol.Op{protocol.Acquire, protocol.Extend, protocol.Check, protocol.Release}[r.IntN(4)]
 		req.Wait, req.Listens, req.Again, req.HandOver = false, false, false, false
 	}
 	req.Guard = []time.Duration{0, 0, time.Millisecond, 1000 * time.Hour}[r.IntN(4)]
@@ -319,26 +320,26 @@ func readerOrWriterCommand(r *rand.Rand) []any {
 // lookingCommand returns a random release, or an acquire that runs either on any server or on none.
 func lookingCommand(r *rand.Rand) []any {
 	req := queueRequest(r, sim.Locks()[r.IntN(2)], values[r.IntN(len(values))])
-	if req.Op == pool.Release {
+	if req.Op == protocol.Release {
 		req.RetainAs = ""
 		return recordedCommand(req, false)
 	}
 	if r.IntN(2) == 0 {
-		req = pool.Request{Op: pool.Acquire, Name: req.Name, Value: req.Value, Expiry: req.Expiry, Explain: r.IntN(2) == 0}
+		req = protocol.Request{Op: protocol.Acquire, Name: req.Name, Value: req.Value, Expiry: req.Expiry, Explain: r.IntN(2) == 0}
 	}
-	req.Look = []string{pool.AnyServer, pool.AnyServer, "- another"}[r.IntN(3)]
+	req.Look = []string{protocol.AnyServer, protocol.AnyServer, "- another"}[r.IntN(3)]
 	return recordedCommand(req, false)
 }
 
 // fencedOrGuardedCommand returns a random command with a fencing token or the restart guard.
 func fencedOrGuardedCommand(r *rand.Rand, name, value string) []any {
 	req := queueRequest(r, name, value)
-	if req.Op == pool.Release || r.IntN(2) == 0 {
-		req = pool.Request{Op: pool.Acquire, Name: name, Value: value, Expiry: req.Expiry}
+	if req.Op == protocol.Release || r.IntN(2) == 0 {
+		req = protocol.Request{Op: protocol.Acquire, Name: name, Value: value, Expiry: req.Expiry}
 	}
 	switch r.IntN(4) {
 	case 0:
-		req.Op, req.Wait, req.Fence = pool.Extend, false, 1
+		req.Op, req.Wait, req.Fence = protocol.Extend, false, 1
 	case 1:
 		req.Guard, req.Fenced = []time.Duration{time.Millisecond, 1000 * time.Hour}[r.IntN(2)], r.IntN(2) == 0
 	default:
@@ -352,9 +353,9 @@ func fencedOrGuardedCommand(r *rand.Rand, name, value string) []any {
 
 // recordedCommand returns the command that package pool sends for a request. If text is true, the command contains the
 // text of the script instead of its hash.
-func recordedCommand(req pool.Request, text bool) []any {
+func recordedCommand(req protocol.Request, text bool) []any {
 	var sent recorder
-	if _, err := pool.NewRedis(&sent).Ask(context.Background(), req); !errors.Is(err, errRecorded) {
+	if _, err := protocol.NewRedis(&sent).Ask(context.Background(), req); !errors.Is(err, errRecorded) {
 		panic(err)
 	}
 	if text {
@@ -365,7 +366,7 @@ func recordedCommand(req pool.Request, text bool) []any {
 
 // withScriptText replaces the hash of a script in a command by its text. It returns other commands unchanged.
 func withScriptText(args []any) []any {
-	for _, s := range pool.Scripts() {
+	for _, s := range protocol.Scripts() {
 		if s.Hash == args[1] {
 			return append([]any{"EVAL", s.Text}, args[2:]...)
 		}
@@ -388,17 +389,17 @@ func (r *recorder) Idle() int { return 0 }
 // queueRequest returns a random request that uses the wait queue. No client subscribes to notifications. The waiting
 // times of the clients differ by minutes, so that small timing differences cannot make the two servers order the
 // clients differently.
-func queueRequest(r *rand.Rand, name, value string) pool.Request {
+func queueRequest(r *rand.Rand, name, value string) protocol.Request {
 	randomBool := func() bool { return r.IntN(2) == 0 }
 	inboxes := []string{"", "in", "another"}
-	req := pool.Request{
-		Op: pool.Acquire, Name: name, Value: value, Expiry: time.Duration(longMilliseconds) * time.Millisecond,
+	req := protocol.Request{
+		Op: protocol.Acquire, Name: name, Value: value, Expiry: time.Duration(longMilliseconds) * time.Millisecond,
 		Wait: true, Waited: time.Duration(r.IntN(1_000_000)-500_000) * time.Minute,
 		Again: randomBool(), Inbox: inboxes[r.IntN(3)], ReportNext: randomBool(), PollsWithin: time.Duration(r.IntN(2)) * time.Second,
 	}
 	req.Listens = req.Inbox != "" && randomBool()
 	if r.IntN(5) < 2 {
-		req.Op, req.HandOver = pool.Release, randomBool() || !req.Again
+		req.Op, req.HandOver = protocol.Release, randomBool() || !req.Again
 		if randomBool() {
 			req.Next = inboxes[max(0, r.IntN(5)-2)] + " " + values[r.IntN(len(values))]
 		}
@@ -462,7 +463,7 @@ func describeCommand(args []any) string {
 	var words []string
 	for _, arg := range args {
 		word := fmt.Sprint(arg)
-		for name, script := range pool.Scripts() {
+		for name, script := range protocol.Scripts() {
 			if word == script.Text || word == script.Hash {
 				word = name
 			}

@@ -18,6 +18,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
 	dropingoredis8 "github.com/redlatch/redlatch/redsync/redis/goredis/v8"
@@ -74,8 +75,8 @@ func TestStatusWithEachDriver(t *testing.T) {
 				if _, err := l.Status(suite.Context(t), "app:hash"); err == nil || !strings.Contains(err.Error(), "holds other data") {
 					t.Errorf("a hash: got %v, want advice", err)
 				}
-				e, err := p.(pool.Reader).Read(suite.Context(t), pool.Request{Op: pool.Check, Name: "app:huge", Value: "v"})
-				if err != nil || len(e.Value) > 128 || e.TTL != pool.NoExpiry {
+				e, err := p.(protocol.Reader).Read(suite.Context(t), protocol.Request{Op: protocol.Check, Name: "app:huge", Value: "v"})
+				if err != nil || len(e.Value) > 128 || e.TTL != protocol.NoExpiry {
 					t.Errorf("a huge value: got %d bytes, the TTL %v and %v", len(e.Value), e.TTL, err)
 				}
 			})

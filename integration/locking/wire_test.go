@@ -17,7 +17,7 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/machine"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
@@ -76,7 +76,7 @@ func TestLockWithoutRestartGuardIsPlainSet(t *testing.T) {
 func TestOneServerStoresOnlyTheLock(t *testing.T) {
 	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
-		for _, script := range pool.Scripts() {
+		for _, script := range protocol.Scripts() {
 			admin.Do(t, s, "SCRIPT", "LOAD", script.Text)
 		}
 		l := app.Locker(t, []*servers.Server{s}) // the Locker opens its first connection when it acquires a lock

@@ -14,7 +14,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	dropinrueidis "github.com/redlatch/redlatch/redsync/redis/rueidis"
 )
 
@@ -53,8 +53,8 @@ func TestPrefixingAdapterOnCluster(t *testing.T) {
 		if err := theirs.TryLock(); !errors.As(err, new(*redsync.ErrTaken)) {
 			t.Errorf("redsync: got %v, want ErrTaken", err)
 		}
-		wait := pool.Request{Op: pool.Acquire, Name: "lock", Value: "waiter", Expiry: time.Hour, Wait: true}
-		if a, err := node.Ask(suite.Context(t), wait); a.State != pool.Other || err != nil {
+		wait := protocol.Request{Op: protocol.Acquire, Name: "lock", Value: "waiter", Expiry: time.Hour, Wait: true}
+		if a, err := node.Ask(suite.Context(t), wait); a.State != protocol.Other || err != nil {
 			t.Errorf("a waiting client: got %v, %v, want other", a.State, err)
 		}
 		app.Unlock(t, m)

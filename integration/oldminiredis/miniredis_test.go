@@ -19,7 +19,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool/goredis"
 	"github.com/redlatch/redlatch/redsync"
 	dropinpool "github.com/redlatch/redlatch/redsync/redis/goredis/v9"
@@ -117,12 +117,12 @@ func TestClientsTakeTurns(t *testing.T) {
 func TestServerKeepsNoWaitQueue(t *testing.T) {
 	server := start(t)
 	node := goredis.NewPool(connect(t, server))
-	req := pool.Request{Op: pool.Acquire, Name: "job", Value: "holder", Expiry: time.Hour, Wait: true, Again: true}
-	if got, err := node.Ask(t.Context(), req); got != (pool.Answer{State: pool.Yes}) || err != nil {
+	req := protocol.Request{Op: protocol.Acquire, Name: "job", Value: "holder", Expiry: time.Hour, Wait: true, Again: true}
+	if got, err := node.Ask(t.Context(), req); got != (protocol.Answer{State: protocol.Yes}) || err != nil {
 		t.Errorf("the lock is free: got %+v, %v, want Yes", got, err)
 	}
 	req.Value = "waiter"
-	want := pool.Answer{State: pool.Other, Owner: "holder", TTL: time.Hour}
+	want := protocol.Answer{State: protocol.Other, Owner: "holder", TTL: time.Hour}
 	if got, err := node.Ask(t.Context(), req); got != want || err != nil {
 		t.Errorf("the lock is taken: got %+v, %v, want %+v", got, err, want)
 	}
@@ -140,10 +140,10 @@ func TestStrangerChangesNoLock(t *testing.T) {
 	var stranger sync.WaitGroup
 	defer stranger.Wait()
 	defer finished.Store(true)
-	for _, op := range []pool.Op{pool.Check, pool.Release} {
+	for _, op := range []protocol.Op{protocol.Check, protocol.Release} {
 		stranger.Go(func() {
 			for !finished.Load() {
-				if _, err := node.Ask(t.Context(), pool.Request{Op: op, Name: "job", Value: "stranger"}); err != nil {
+				if _, err := node.Ask(t.Context(), protocol.Request{Op: op, Name: "job", Value: "stranger"}); err != nil {
 					t.Error(err)
 					return
 				}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/redsync"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
@@ -67,7 +67,7 @@ var calls = map[string]call{
 }
 
 // A link is the way to the server. Like the pool of a driver, it also serves the drop-in.
-type link struct{ *pooltest.Faulty }
+type link struct{ *protocoltest.Faulty }
 
 func (link) Get(context.Context) (redis.Conn, error) { return nil, errors.ErrUnsupported }
 
@@ -91,7 +91,7 @@ func play(s *scene, probe func(*scene) cell) (found cell) {
 	synctest.Test(s.T, func(t *testing.T) {
 		s.T = t
 		s.server = memory.New()
-		s.link = link{pooltest.Wrap(s.server)}
+		s.link = link{protocoltest.Wrap(s.server)}
 		found = probe(s)
 		s.link.Resume()
 		time.Sleep(2 * time.Hour) // lets the background work end

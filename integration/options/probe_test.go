@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // probes contains a function for each option, which looks for the effect that the option promises.
@@ -48,7 +48,7 @@ var probes = map[string]func(*scene) cell{
 	"WithCounterTTL": func(s *scene) cell {
 		s.common = []redlatch.Option{redlatch.WithFence()}
 		s.acquires(redlatch.WithCounterTTL(time.Hour))
-		return yesIf(slices.ContainsFunc(s.link.Requests(), func(r pool.Request) bool { return r.CounterTTL == time.Hour }))
+		return yesIf(slices.ContainsFunc(s.link.Requests(), func(r protocol.Request) bool { return r.CounterTTL == time.Hour }))
 	},
 	"WithRestartGuard": func(s *scene) cell {
 		s.server.Clear()
@@ -62,7 +62,7 @@ var probes = map[string]func(*scene) cell{
 	"WithPolling": func(s *scene) cell {
 		defer s.rival().Release()
 		waited := s.takes(redlatch.WithPolling(time.Hour)) > 0
-		queued := slices.ContainsFunc(s.link.Requests(), func(r pool.Request) bool { return r.Wait })
+		queued := slices.ContainsFunc(s.link.Requests(), func(r protocol.Request) bool { return r.Wait })
 		return yesIf(waited && !queued && len(s.link.Requests()) < 10)
 	},
 	"WithMaxWait": func(s *scene) cell {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // An outage is a way in which a server is away.
@@ -118,7 +118,7 @@ func (s *distantServer) reply(command string, args []string) string {
 	return "-ERR unknown command"
 }
 
-var acquire = pool.Scripts()["look+set"]
+var acquire = protocol.Scripts()["look+set"]
 
 // success returns the reply of the script with the given text or hash. An acquire finds a server that has been running for a day.
 func success(script string) string {

@@ -20,7 +20,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	dropin "github.com/redlatch/redlatch/redsync"
 )
 
@@ -105,7 +105,7 @@ func (r *caseRunner) connect() {
 	for i, node := range r.nodes {
 		addr := node.Addr()
 		if slices.Contains(r.down, i) {
-			addr = pooltest.UnusedAddr(r.t)
+			addr = protocoltest.UnusedAddr(r.t)
 		}
 		p := app.Closing(r.t, &redis.Pool{MaxIdle: 4, Dial: func() (redis.Conn, error) {
 			if r.library != "redsync" {

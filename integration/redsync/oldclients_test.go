@@ -21,7 +21,7 @@ import (
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/goredis/goredistest"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	dropin "github.com/redlatch/redlatch/redsync"
 )
 
@@ -128,7 +128,7 @@ func takeTurnsWithRedsync(t *testing.T, nodes []*servers.Server, rs *dropin.Reds
 // The drop-in replacement reads the clients in redsync's pools by reflection, because it imports neither library.
 func TestAssumptionsAboutOldClients(t *testing.T) {
 	const size = 7
-	addr := pooltest.NewServer(t).Addr()
+	addr := protocoltest.NewServer(t).Addr()
 	v6 := goredis6.NewClient(&goredis6.Options{Addr: addr, PoolSize: size})
 	v7 := goredis7.NewClient(&goredis7.Options{Addr: addr, PoolSize: size})
 	app.CloseAfter(t, v6)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // The scripts for wait queues return the same replies with every kind of redsync pool.
@@ -26,7 +26,7 @@ func TestQueueThroughRedsyncPools(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer conn.Close()
-				ask := func(req pool.Request, want pool.Answer) {
+				ask := func(req protocol.Request, want protocol.Answer) {
 					t.Helper()
 					req.Name, req.Expiry = "lock \xff", time.Minute
 					script, args, ok := req.QueueScript()
@@ -43,15 +43,15 @@ func TestQueueThroughRedsyncPools(t *testing.T) {
 						t.Errorf("%+v: got %+v, %v, want %+v", req, a, err, want)
 					}
 				}
-				ask(pool.Request{Op: pool.Acquire, Value: "a \x00", Wait: true}, pool.Answer{State: pool.Yes, Place: pool.Joined})
-				ask(pool.Request{Op: pool.Acquire, Value: "b", Wait: true}, pool.Answer{State: pool.Other, Place: pool.Joined, Owner: "a \x00"})
-				ask(pool.Request{Op: pool.Acquire, Value: "b", Wait: true, Again: true}, pool.Answer{State: pool.Other, Place: 1, Owner: "a \x00"})
-				ask(pool.Request{Op: pool.Acquire, Value: "c", Wait: true}, pool.Answer{State: pool.Other, Place: pool.Joined, Owner: "a \x00"})
-				ask(pool.Request{Op: pool.Release, Value: "a \x00", HandOver: true, Next: " c"}, pool.Answer{State: pool.Yes})
-				ask(pool.Request{Op: pool.Acquire, Value: "c", Wait: true, Again: true, ReportNext: true}, pool.Answer{State: pool.Yes, Place: pool.Joined, Next: " b"})
-				ask(pool.Request{Op: pool.Release, Value: "b", Again: true}, pool.Answer{State: pool.Other})
-				ask(pool.Request{Op: pool.Release, Value: "c", HandOver: true}, pool.Answer{State: pool.Yes})
-				ask(pool.Request{Op: pool.Release, Value: "c", HandOver: true}, pool.Answer{State: pool.Absent})
+				ask(protocol.Request{Op: protocol.Acquire, Value: "a \x00", Wait: true}, protocol.Answer{State: protocol.Yes, Place: protocol.Joined})
+				ask(protocol.Request{Op: protocol.Acquire, Value: "b", Wait: true}, protocol.Answer{State: protocol.Other, Place: protocol.Joined, Owner: "a \x00"})
+				ask(protocol.Request{Op: protocol.Acquire, Value: "b", Wait: true, Again: true}, protocol.Answer{State: protocol.Other, Place: 1, Owner: "a \x00"})
+				ask(protocol.Request{Op: protocol.Acquire, Value: "c", Wait: true}, protocol.Answer{State: protocol.Other, Place: protocol.Joined, Owner: "a \x00"})
+				ask(protocol.Request{Op: protocol.Release, Value: "a \x00", HandOver: true, Next: " c"}, protocol.Answer{State: protocol.Yes})
+				ask(protocol.Request{Op: protocol.Acquire, Value: "c", Wait: true, Again: true, ReportNext: true}, protocol.Answer{State: protocol.Yes, Place: protocol.Joined, Next: " b"})
+				ask(protocol.Request{Op: protocol.Release, Value: "b", Again: true}, protocol.Answer{State: protocol.Other})
+				ask(protocol.Request{Op: protocol.Release, Value: "c", HandOver: true}, protocol.Answer{State: protocol.Yes})
+				ask(protocol.Request{Op: protocol.Release, Value: "c", HandOver: true}, protocol.Answer{State: protocol.Absent})
 			})
 		}
 	})

@@ -5,33 +5,33 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 const bookingKey = "k:redlatch:{k}:booking"
 
 // books returns the request number 7 of a client that listens to the inbox "in". Its expiry differs from the holder's.
-func books(value string) pool.Request {
+func books(value string) protocol.Request {
 	req := waits(value, "in")
 	req.Expiry, req.Booking, req.BookedFor = 20*time.Second, 7, time.Second
 	return req
 }
 
 // grants returns the release number 9, which serves a booking.
-func grants(value string) pool.Request {
+func grants(value string) protocol.Request {
 	req := handOver(value, "")
 	req.Booking = 9
 	return req
 }
 
 // cancels returns the request with which a client that may have booked stops waiting.
-func cancels(value string) pool.Request {
+func cancels(value string) protocol.Request {
 	req := again(grants(value))
 	req.Inbox = "in"
 	return req
 }
 
-func booked(a pool.Answer) pool.Answer {
+func booked(a protocol.Answer) protocol.Answer {
 	a.Booked = true
 	return a
 }
@@ -42,7 +42,7 @@ func inEachLua(t *testing.T, test func(w *world, in *inbox)) {
 		t.Run(version, func(t *testing.T) {
 			inVirtualTime(t, func(w *world) {
 				if version == "5.4" {
-					w.node = pool.NewRedis(startLua54(w.T, w.node.Commander()))
+					w.node = protocol.NewRedis(startLua54(w.T, w.node.Commander()))
 				}
 				w.wants(acquired, waits("holder", ""))
 				test(w, w.listen("in"))
@@ -60,16 +60,16 @@ func (w *world) wantsNoBooking() {
 
 func TestBookingIsGranted(t *testing.T) {
 	inEachLua(t, func(w *world, in *inbox) {
-		w.wants(booked(taken(1500*ms, pool.Joined)), books("a"))
+		w.wants(booked(taken(1500*ms, protocol.Joined)), books("a"))
 		w.wantsKeys("k = holder, 1.5s", bookingKey+` = "7 20000 k holder in a" 0, 1s`, queueKey+` = "in a" 946684800000000, 1m29.7s`)
 		time.Sleep(999 * ms)
-		w.wants(pool.Answer{State: pool.Other}, grants("another"))
+		w.wants(protocol.Answer{State: protocol.Other}, grants("another"))
 		w.wants(released, grants("holder"))
 		in.wants("booking 7 a")
 		w.wantsKeys("k = a, 20s")
 
-		w.wants(pool.Answer{State: pool.Other}, grants("holder")) // the release was sent twice
-		w.wants(handedTo("a"), again(books("a")))                 // the notification was lost
+		w.wants(protocol.Answer{State: protocol.Other}, grants("holder")) // the release was sent twice
+		w.wants(handedTo("a"), again(books("a")))                         // the notification was lost
 		in.wants()
 		w.wantsKeys("k = a, 20s")
 	})
@@ -91,7 +91,7 @@ func TestLatestRequestIsGranted(t *testing.T) {
 func TestOnlyTheFirstListenerBooks(t *testing.T) {
 	polls, unheard, brief, own := books("a"), books("a"), books("a"), books("a")
 	polls.Listens, unheard.Inbox, brief.BookedFor, own.OwnKey = false, "gone", ms-1, true
-	for name, clients := range map[string][]pool.Request{
+	for name, clients := range map[string][]protocol.Request{
 		"behind a listener":    {waits("first", "in"), books("a")},
 		"behind a poller":      {waits("first", ""), books("a")},
 		"a poller":             {polls},
@@ -112,7 +112,7 @@ func TestOnlyTheFirstListenerBooks(t *testing.T) {
 func TestDelayedRequestDoesNotBook(t *testing.T) {
 	inEachLua(t, func(w *world, _ *inbox) {
 		w.SetTime(time.Now().Add(1021 * ms))
-		w.wants(taken(479*ms, pool.Joined), books("a"))
+		w.wants(taken(479*ms, protocol.Joined), books("a"))
 		w.wantsNoBooking()
 		w.wants(booked(taken(479*ms, 1)), again(books("a"))) // the client has learned that the clocks differ
 	})
@@ -124,7 +124,7 @@ func TestBookingIsNotGranted(t *testing.T) {
 	earlier.Waited = time.Second
 	for name, test := range map[string]struct {
 		event    func(*world, *inbox)
-		release  pool.Request
+		release  protocol.Request
 		messages []string // the first one names the client with the reservation
 	}{
 		"it has lapsed":    {func(*world, *inbox) { time.Sleep(time.Second) }, grants("holder"), []string{"a"}},
@@ -148,9 +148,9 @@ func TestBookingIsNotGranted(t *testing.T) {
 				w.wants(released, test.release)
 				in.wants(test.messages...)
 				if len(test.messages) > 0 {
-					w.wantsReservation(test.messages[0], pool.Reservation)
+					w.wantsReservation(test.messages[0], protocol.Reservation)
 				} else {
-					w.wantsState(pool.Absent, request(pool.Check, "a"))
+					w.wantsState(protocol.Absent, request(protocol.Check, "a"))
 				}
 			})
 		})
@@ -161,28 +161,28 @@ func TestReleaseInvitesTheNextListener(t *testing.T) {
 	rollCall := grants("holder")
 	rollCall.RollCall = true
 	for name, test := range map[string]struct {
-		clients         []pool.Request
-		release         pool.Request
+		clients         []protocol.Request
+		release         protocol.Request
 		messages, queue []string
 	}{
 		"after a grant": {
-			[]pool.Request{books("a"), books("b"), books("c")}, grants("holder"),
+			[]protocol.Request{books("a"), books("b"), books("c")}, grants("holder"),
 			[]string{"booking 7 a", "booking 9 b"}, []string{"in b", "in c"},
 		},
 		"after a reservation": {
-			[]pool.Request{waits("a", "in"), books("b")}, grants("holder"),
+			[]protocol.Request{waits("a", "in"), books("b")}, grants("holder"),
 			[]string{"a", "booking 9 b"}, []string{"in b"},
 		},
 		"not behind a poller": {
-			[]pool.Request{books("a"), waits("b", ""), books("c")}, grants("holder"),
+			[]protocol.Request{books("a"), waits("b", ""), books("c")}, grants("holder"),
 			[]string{"booking 7 a"}, []string{" b", "in c"},
 		},
 		"not without Booking": {
-			[]pool.Request{books("a"), books("b")}, handOver("holder", ""),
+			[]protocol.Request{books("a"), books("b")}, handOver("holder", ""),
 			[]string{"a"}, []string{"in b"},
 		},
 		"a roll call instead": {
-			[]pool.Request{books("a"), books("b"), waits("c", ""), books("d")}, rollCall,
+			[]protocol.Request{books("a"), books("b"), waits("c", ""), books("d")}, rollCall,
 			[]string{"booking 7 a", "b", "d"}, []string{" c"},
 		},
 	} {
@@ -203,20 +203,20 @@ func TestReleaseInvitesTheNextListener(t *testing.T) {
 // A client that stops waiting deletes its own booking, and no other one.
 func TestWaiterDeletesItsBooking(t *testing.T) {
 	for name, stop := range map[string]func(w *world, value string){
-		"it leaves": func(w *world, value string) { w.wantsState(pool.Other, cancels(value)) },
+		"it leaves": func(w *world, value string) { w.wantsState(protocol.Other, cancels(value)) },
 		"it finds a free lock": func(w *world, value string) {
 			w.Del("k")
-			w.wantsState(pool.Yes, again(books(value)))
+			w.wantsState(protocol.Yes, again(books(value)))
 		},
 		"it finds a free lock, and books no more": func(w *world, value string) {
 			req := again(books(value))
 			req.BookedFor = 0
 			w.Del("k")
-			w.wantsState(pool.Yes, req)
+			w.wantsState(protocol.Yes, req)
 		},
 		"it finds a reservation": func(w *world, value string) {
 			w.Set("k", value)
-			w.wantsState(pool.Yes, again(books(value)))
+			w.wantsState(protocol.Yes, again(books(value)))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -240,7 +240,7 @@ func TestGrantedWaiterThatLeavesPassesTheLockOn(t *testing.T) {
 		w.join(books("a"), books("b"), books("c"))
 		w.wants(released, grants("holder"))
 		in.wants("booking 7 a", "booking 9 b")
-		w.wantsState(pool.Other, again(books("b")))
+		w.wantsState(protocol.Other, again(books("b")))
 		w.wants(released, cancels("a"))
 		in.wants("booking 7 b", "booking 9 c")
 		w.wantsReservation("b", 20*time.Second)
@@ -257,11 +257,11 @@ func TestBookingWithEachKindOfValue(t *testing.T) {
 		holder := "holder"
 		for _, value := range []string{"a b", " ", " 1 2 ", "a\r\nb\n", "%d+(.-)[^$%", "book 3 4", "booking 8 a", "\x00\xff"} {
 			w.join(books(value))
-			w.wantsState(pool.Other, cancels(value))
+			w.wantsState(protocol.Other, cancels(value))
 			w.wantsNoBooking()
 			w.join(books(value))
 			w.wants(released, grants(holder))
-			in.wants(pool.Handoff{Booking: 7, Value: value}.Message())
+			in.wants(protocol.Handoff{Booking: 7, Value: value}.Message())
 			w.wantsKeys("k = " + value + ", 20s")
 			holder = value
 		}
@@ -282,11 +282,11 @@ func TestGrantWithoutPublish(t *testing.T) {
 
 // A release issues no fencing token, checks no restart guard, and admits no reader.
 func TestFeaturesThatNeverBook(t *testing.T) {
-	for name, change := range map[string]func(*pool.Request){
-		"a reader":      func(req *pool.Request) { req.AsReader, req.Value = true, req.Value+pool.ReaderSuffix },
-		"a new token":   func(req *pool.Request) { req.Fenced = true },
-		"a given token": func(req *pool.Request) { req.Fence = 7 },
-		"the guard":     func(req *pool.Request) { req.Guard = time.Second },
+	for name, change := range map[string]func(*protocol.Request){
+		"a reader":      func(req *protocol.Request) { req.AsReader, req.Value = true, req.Value+protocol.ReaderSuffix },
+		"a new token":   func(req *protocol.Request) { req.Fenced = true },
+		"a given token": func(req *protocol.Request) { req.Fence = 7 },
+		"the guard":     func(req *protocol.Request) { req.Guard = time.Second },
 	} {
 		t.Run(name, func(t *testing.T) {
 			inEachLua(t, func(w *world, in *inbox) {
@@ -296,7 +296,7 @@ func TestFeaturesThatNeverBook(t *testing.T) {
 				w.wantsNoBooking()
 				w.wants(released, grants("holder"))
 				in.wants(req.Value)
-				w.wantsReservation(req.Value, pool.Reservation)
+				w.wantsReservation(req.Value, protocol.Reservation)
 			})
 		})
 	}
@@ -305,12 +305,12 @@ func TestFeaturesThatNeverBook(t *testing.T) {
 func TestReleaseOfAReaderGrantsNoBooking(t *testing.T) {
 	inEachLua(t, func(w *world, in *inbox) {
 		w.release("holder")
-		w.wantsState(pool.Yes, asReader(pool.Acquire, "reader"))
+		w.wantsState(protocol.Yes, asReader(protocol.Acquire, "reader"))
 		w.join(books("a"), books("b"))
-		release := asReader(pool.Release, "reader")
+		release := asReader(protocol.Release, "reader")
 		release.HandOver, release.Booking = true, 9
 		w.wants(released, release)
 		in.wants("a")
-		w.wantsReservation("a", pool.Reservation)
+		w.wantsReservation("a", protocol.Reservation)
 	})
 }

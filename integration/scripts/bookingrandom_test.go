@@ -7,12 +7,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
 // maybeBooks adds a booking to three of four requests. No pause of a random test ends exactly when a booking does.
-func maybeBooks(random *rand.Rand, req pool.Request) pool.Request {
+func maybeBooks(random *rand.Rand, req protocol.Request) protocol.Request {
 	if random.IntN(4) > 0 {
 		req.Booking = random.Uint64() | 1
 		req.BookedFor = []time.Duration{0, 100 * ms, time.Minute, time.Minute}[random.IntN(4)]
@@ -33,7 +33,7 @@ func TestBookingsAgreeWithMemory(t *testing.T) {
 				time.Sleep(time.Duration(1+random.IntN(8)) * 7 * ms)
 				client := random.IntN(len(values))
 				req := contenderRequest(random, values[client], double.Keys()["k"])
-				if req.Op == pool.Release {
+				if req.Op == protocol.Release {
 					values[client] = fmt.Sprint(step)
 				}
 				if got, want := outcome(w, w.node, req), outcome(w, double, req); got != want {
@@ -44,7 +44,7 @@ func TestBookingsAgreeWithMemory(t *testing.T) {
 				for len(messages) > 0 {
 					want = append(want, <-messages)
 				}
-				if in.wants(want...); len(want) > 0 && pool.ParseHandoff(want[0]).Booking != 0 {
+				if in.wants(want...); len(want) > 0 && protocol.ParseHandoff(want[0]).Booking != 0 {
 					granted++
 				}
 			}
@@ -56,7 +56,7 @@ func TestBookingsAgreeWithMemory(t *testing.T) {
 }
 
 // contenderRequest returns the next request of the client with the given value, while the key contains holder.
-func contenderRequest(random *rand.Rand, value, holder string) pool.Request {
+func contenderRequest(random *rand.Rand, value, holder string) protocol.Request {
 	req := again(waits(value, "in"))
 	req.Listens, req.Expiry = random.IntN(8) > 0, time.Duration(1+random.IntN(3))*10*time.Second
 	if leaves := random.IntN(8) == 0; leaves || value == holder && random.IntN(4) > 0 {

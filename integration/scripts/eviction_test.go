@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -29,9 +30,9 @@ func (s *Server) fill()  { s.SetInfo("memory", memoryInfo(950, "volatile-ttl")) 
 func (s *Server) drain() { s.SetInfo("memory", memoryInfo(500, "volatile-ttl")) }
 
 // wantsEviction sends a request and checks that the server refuses it as want says.
-func (w *world) wantsEviction(want pool.EvictionError, req pool.Request) {
+func (w *world) wantsEviction(want pool.EvictionError, req protocol.Request) {
 	w.Helper()
-	if a, err := w.node.Ask(w.Context(), req); !reflect.DeepEqual(pool.EvictionOf(err), &want) {
+	if a, err := w.node.Ask(w.Context(), req); !reflect.DeepEqual(protocol.EvictionOf(err), &want) {
 		w.Errorf("with the look %q: got %+v, %v, want %+v", req.Look, a, err, want)
 	}
 }
@@ -71,16 +72,16 @@ func TestWhichServersAreAboutToEvictLocks(t *testing.T) {
 			withIdentity(t, func(w *world) {
 				w.SetInfo("memory", test.memory)
 				w.SetInfo("keyspace", test.keyspace)
-				dry := request(pool.Acquire, "a")
+				dry := request(protocol.Acquire, "a")
 				dry.CheckMemory = true
 				if err := w.node.DryRun(w.Context(), dry); (err != nil) != (test.want != "") || !strings.Contains(fmt.Sprint(err), test.want) {
 					w.Errorf("DryRun: got %v, want a refusal only for the policy %q", err, test.want)
 				}
 				if test.want == "" {
-					w.wantsSeen(pool.Answer{State: pool.Yes, Server: serverID, Origin: &origin}, tries(pool.AnyServer, "a"))
+					w.wantsSeen(protocol.Answer{State: protocol.Yes, Server: serverID, Origin: &origin}, tries(protocol.AnyServer, "a"))
 					return
 				}
-				w.wantsEviction(pool.EvictionError{Policy: test.want, Server: serverID, Origin: &origin}, tries(pool.AnyServer, "a"))
+				w.wantsEviction(pool.EvictionError{Policy: test.want, Server: serverID, Origin: &origin}, tries(protocol.AnyServer, "a"))
 				w.wantsKeys()
 			})
 		})
@@ -88,7 +89,7 @@ func TestWhichServersAreAboutToEvictLocks(t *testing.T) {
 }
 
 func TestFullServerRunsNoAcquire(t *testing.T) {
-	eachAcquire(t, func(w *world, req pool.Request) {
+	eachAcquire(t, func(w *world, req protocol.Request) {
 		w.fill()
 		w.wantsEviction(pool.EvictionError{Policy: "volatile-ttl", Server: serverID}, looking(listed+" "+serverID+"=?", req))
 		w.wantsKeys()
@@ -101,7 +102,7 @@ func TestServerHeedsOnlyItsOwnVerdict(t *testing.T) {
 		w.fill()
 		w.wantsEviction(pool.EvictionError{Policy: "volatile-lru", Server: serverID}, tries(listed+" 9999999999=? "+serverID+"=volatile-lru", "a"))
 		w.wantsInfos(1)
-		w.wants(pool.Answer{State: pool.Yes, Server: serverID}, tries(listed+" 9999999999=volatile-ttl", "a"))
+		w.wants(protocol.Answer{State: protocol.Yes, Server: serverID}, tries(listed+" 9999999999=volatile-ttl", "a"))
 		w.wantsInfos(1)
 	})
 }
@@ -112,7 +113,7 @@ func TestFullReplicaRepliesReadOnly(t *testing.T) {
 		w.fill()
 		w.editInfo("replication", "role:master", "role:slave")
 		w.Refuse("SET", readOnly)
-		for _, look := range []string{pool.AnyServer, listed + " " + serverID + "=?", listed + " " + serverID + "=volatile-ttl"} {
+		for _, look := range []string{protocol.AnyServer, listed + " " + serverID + "=?", listed + " " + serverID + "=volatile-ttl"} {
 			w.wantsRefusal(readOnly, tries(look, "a"))
 		}
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/alicebob/miniredis/v2/server"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -287,7 +288,7 @@ func TestOneFullServerOfThreeHasNoVote(t *testing.T) {
 // shards sends the names that begin with "full" to its first node, as a Redis Cluster sends a slot to its master.
 type shards [2]pool.Pool
 
-func (s shards) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (s shards) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	if strings.HasPrefix(req.Name, "full") {
 		return s[0].Ask(ctx, req)
 	}
@@ -321,7 +322,7 @@ func TestRefusedProcessNoticesARestart(t *testing.T) {
 }
 
 // A resender reports that its client library has sent each command twice.
-type resender struct{ pool.Commander }
+type resender struct{ protocol.Commander }
 
 func (r resender) Do(ctx context.Context, timeout time.Duration, args ...any) (any, bool, error) {
 	reply, _, err := r.Commander.Do(ctx, timeout, args...)
@@ -331,7 +332,7 @@ func (r resender) Do(ctx context.Context, timeout time.Duration, args ...any) (a
 func TestResentRefusalCausesNoAcquireWithoutALook(t *testing.T) {
 	withCaches(t, 1, func(t *testing.T, caches []*cache) {
 		caches[0].fill()
-		l := closing(t, redlatch.New(pool.NewRedis(resender{caches[0].Node(t).Commander()})))
+		l := closing(t, redlatch.New(protocol.NewRedis(resender{caches[0].Node(t).Commander()})))
 		if err := tryOnce(l, "k"); !strings.Contains(fmt.Sprint(err), "volatile-ttl") {
 			t.Errorf("got %v, want a refusal that names the policy", err)
 		}

@@ -7,22 +7,23 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // fenced returns a request to acquire the lock with a fencing token.
-func fenced(value string) pool.Request {
-	req := request(pool.Acquire, value)
+func fenced(value string) protocol.Request {
+	req := request(protocol.Acquire, value)
 	req.Fenced = true
 	return req
 }
 
 // issued returns the answer that a server gives when it grants the lock and issues the given fencing token.
-func issued(token uint64) pool.Answer { return pool.Answer{State: pool.Yes, Fence: token} }
+func issued(token uint64) protocol.Answer { return protocol.Answer{State: protocol.Yes, Fence: token} }
 
 func (w *world) release(value string) {
 	w.Helper()
-	w.wants(pool.Answer{State: pool.Yes}, request(pool.Release, value))
+	w.wants(protocol.Answer{State: protocol.Yes}, request(protocol.Release, value))
 }
 
 // The server derives new fencing tokens from its clock. Normally, it rounds the time down to a whole second. If the
@@ -32,7 +33,7 @@ func TestFencingTokensFollowTheClock(t *testing.T) {
 		time.Sleep(1_234_567 * us)
 		w.wants(issued(bubbleStart+1_234_568), fenced("a"))
 		w.wantsKeys("k = a, 1.5s", fenceKey+" = 946684801234568 b1, 24h0m0s")
-		w.wants(pool.Answer{State: pool.Other, TTL: 1500 * ms, Owner: "a"}, fenced("b"))
+		w.wants(protocol.Answer{State: protocol.Other, TTL: 1500 * ms, Owner: "a"}, fenced("b"))
 		w.release("a")
 		w.wants(issued(bubbleStart+1_234_569), fenced("a"))
 		w.release("a")
@@ -70,43 +71,43 @@ func TestFencingTokensAreAboveTheGivenOne(t *testing.T) {
 		above.Fence = bubbleStart + 5_000_000
 		w.wants(issued(bubbleStart+5_000_001), above)
 		w.release("a")
-		without := request(pool.Acquire, "a")
+		without := request(protocol.Acquire, "a")
 		w.Del(fenceKey)
 		without.Fence = 1
-		w.wants(pool.Answer{State: pool.Yes}, without)
+		w.wants(protocol.Answer{State: protocol.Yes}, without)
 		w.wantsKeys("k = a, 1.5s", fenceKey+" = 946684800000000 b1, 24h0m0s")
 		w.release("a")
 		without.Fence = bubbleStart + 6_000_000
-		w.wants(pool.Answer{State: pool.Yes}, without)
+		w.wants(protocol.Answer{State: protocol.Yes}, without)
 		w.wantsKeys("k = a, 1.5s", fenceKey+" = 946684806000000 b1, 24h0m0s")
 		w.release("a")
 		without.Fence = bubbleStart
-		w.wants(pool.Answer{State: pool.Yes}, without)
+		w.wants(protocol.Answer{State: protocol.Yes}, without)
 		w.wantsKeys("k = a, 1.5s", fenceKey+" = 946684806000000 b1, 24h0m0s")
 	})
 }
 
 func TestExtendRaisesTheCounter(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
-		extend := request(pool.Extend, "a")
+		extend := request(protocol.Extend, "a")
 		extend.Fence = bubbleStart + 100
-		w.wants(pool.Answer{State: pool.Absent}, extend)
+		w.wants(protocol.Answer{State: protocol.Absent}, extend)
 		w.wantsKeys()
 		w.wants(issued(bubbleStart+1), fenced("a"))
 		time.Sleep(50 * us)
 		other := extend
 		other.Value = "b"
-		w.wants(pool.Answer{State: pool.Other}, other)
+		w.wants(protocol.Answer{State: protocol.Other}, other)
 		w.wantsKeys("k = a, 1.49995s", fenceKey+" = 946684800000001 b1, 23h59m59.99995s")
-		w.wants(pool.Answer{State: pool.Yes, Fence: extend.Fence}, extend)
+		w.wants(protocol.Answer{State: protocol.Yes, Fence: extend.Fence}, extend)
 		w.wantsKeys("k = a, 1.5s", fenceKey+" = 946684800000100 b1, 24h0m0s")
 		time.Sleep(time.Second)
-		w.wants(pool.Answer{State: pool.Yes, Fence: extend.Fence}, extend) // the counter does not change
+		w.wants(protocol.Answer{State: protocol.Yes, Fence: extend.Fence}, extend) // the counter does not change
 		w.wantsKeys("k = a, 1.5s", fenceKey+" = 946684800000100 b1, 23h59m59s")
 
 		// If the token counter is missing, the script recreates it from the server's clock.
 		w.Del(fenceKey)
-		w.wants(pool.Answer{State: pool.Yes, Fence: extend.Fence}, extend)
+		w.wants(protocol.Answer{State: protocol.Yes, Fence: extend.Fence}, extend)
 		w.wantsKeys("k = a, 1.5s", fenceKey+" = 946684801000050 b1, 24h0m0s")
 	})
 }
@@ -114,12 +115,12 @@ func TestExtendRaisesTheCounter(t *testing.T) {
 func TestCounterThatCannotBeUsed(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		refusal := fmt.Sprintf("BADFENCE the key %s does not hold the fencing tokens of a lock", fenceKey)
-		extend := request(pool.Extend, "a")
+		extend := request(protocol.Extend, "a")
 		extend.Fence = 7
-		w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "a"))
+		w.wants(protocol.Answer{State: protocol.Yes}, request(protocol.Acquire, "a"))
 		for _, content := range []string{"another's", "7", "7 b1 ", "9007199254740992 b1"} {
 			w.Set(fenceKey, content)
-			w.wants(pool.Answer{State: pool.Yes}, extend)
+			w.wants(protocol.Answer{State: protocol.Yes}, extend)
 		}
 		w.release("a")
 		w.wantsRefusal(refusal, fenced("a"))
@@ -131,8 +132,8 @@ func TestCounterThatCannotBeUsed(t *testing.T) {
 
 // guarded returns an acquire request with a restart guard of five seconds. A server rejects this request until it has
 // run for five seconds without losing data.
-func guarded(value string) pool.Request {
-	req := request(pool.Acquire, value)
+func guarded(value string) protocol.Request {
+	req := request(protocol.Acquire, value)
 	req.Guard = 5 * time.Second
 	return req
 }
@@ -144,7 +145,7 @@ func (w *world) wantsGuard(left time.Duration) {
 	refuses := func(left time.Duration) {
 		w.Helper()
 		_, err := w.node.Ask(context.Background(), guarded("a"))
-		want := pool.Quarantined(left).Error()
+		want := protocol.Quarantined(left).Error()
 		if !errors.Is(err, pool.ErrQuarantined) || err.Error() != want {
 			w.Errorf("got %v, want %s", err, want)
 		}
@@ -155,7 +156,7 @@ func (w *world) wantsGuard(left time.Duration) {
 		refuses(ms)
 		time.Sleep(ms)
 	}
-	w.wants(pool.Answer{State: pool.Yes, Guarded: true}, guarded("a"))
+	w.wants(protocol.Answer{State: protocol.Yes, Guarded: true}, guarded("a"))
 	w.release("a")
 }
 
@@ -232,7 +233,7 @@ func TestRestartGuardWithFencingTokens(t *testing.T) {
 		w.wantsRefusal("QUARANTINE the restart guard allows no new locks on this server for another 1ms", both)
 		w.wantsKeys(guardKey + " = a1 b1 0 946684800000, for ever")
 		time.Sleep(ms)
-		w.wants(pool.Answer{State: pool.Yes, Fence: bubbleStart + 1001, Guarded: true}, both)
+		w.wants(protocol.Answer{State: protocol.Yes, Fence: bubbleStart + 1001, Guarded: true}, both)
 		w.wantsKeys("k = a, 1.5s", fenceKey+" = 946684800001001 b1, 24h0m0s", guardKey+" = a1 b1 0 946684800000, for ever")
 	})
 }
@@ -240,8 +241,8 @@ func TestRestartGuardWithFencingTokens(t *testing.T) {
 // The first request starts the restart guard's waiting period, even if another client holds the lock at that time.
 func TestRestartGuardCountsWhileTheLockIsTaken(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
-		w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "holder"))
-		w.wants(pool.Answer{State: pool.Other, TTL: 1500 * ms, Owner: "holder"}, guarded("a"))
+		w.wants(protocol.Answer{State: protocol.Yes}, request(protocol.Acquire, "holder"))
+		w.wants(protocol.Answer{State: protocol.Other, TTL: 1500 * ms, Owner: "holder"}, guarded("a"))
 		time.Sleep(2 * time.Second)
 		w.wantsGuard(3 * time.Second)
 	})
@@ -250,7 +251,7 @@ func TestRestartGuardCountsWhileTheLockIsTaken(t *testing.T) {
 // The restart guard also applies to a client that receives the lock from the previous holder.
 func TestRestartGuardAppliesToAClaim(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
-		w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "a"))
+		w.wants(protocol.Answer{State: protocol.Yes}, request(protocol.Acquire, "a"))
 		w.wantsRefusal("QUARANTINE the restart guard allows no new locks on this server for another 5s", guarded("a"))
 	})
 }
@@ -263,7 +264,7 @@ func TestRestartGuardAfterTheClockWasSetBack(t *testing.T) {
 		w.SetTime(time.UnixMicro(bubbleStart + 3_999_000))
 		w.wantsRefusal("QUARANTINE the restart guard allows no new locks on this server for another 1ms", guarded("a"))
 		w.SetTime(time.UnixMicro(bubbleStart + 4_000_000))
-		w.wants(pool.Answer{State: pool.Yes, Guarded: true}, guarded("a"))
+		w.wants(protocol.Answer{State: protocol.Yes, Guarded: true}, guarded("a"))
 	})
 }
 

@@ -8,11 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // wantsDryRun checks that a dry run of req returns the expected error and changes no keys.
-func (w *world) wantsDryRun(want string, req pool.Request) {
+func (w *world) wantsDryRun(want string, req protocol.Request) {
 	w.Helper()
 	before := fmt.Sprint(w.Keys())
 	if got := fmt.Sprint(w.node.DryRun(context.Background(), req)); got != want {
@@ -27,10 +28,10 @@ func (w *world) wantsDryRun(want string, req pool.Request) {
 // not the lock is held.
 func TestDryRunReportsDeniedCommands(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
-		lock := request(pool.Acquire, "other")
+		lock := request(protocol.Acquire, "other")
 		queue, fence := lock, lock
 		queue.Wait, fence.Fenced = true, true
-		wants := func(req pool.Request, commands ...string) {
+		wants := func(req protocol.Request, commands ...string) {
 			t.Helper()
 			w.Deny()
 			w.wantsDryRun("<nil>", req)
@@ -47,7 +48,7 @@ func TestDryRunReportsDeniedCommands(t *testing.T) {
 
 		w.Deny()
 		w.listen("in")
-		w.wants(pool.Answer{State: pool.Yes, Fence: bubbleStart + 1}, fence)
+		w.wants(protocol.Answer{State: protocol.Yes, Fence: bubbleStart + 1}, fence)
 		w.join(waits("waiter", "in"))
 		wants(lock, "GET", "SET")
 		wants(queue, "PTTL", "TIME", "ZADD", "ZRANGE", "ZRANK", "ZREM", "PUBSUB")

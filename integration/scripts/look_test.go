@@ -10,14 +10,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 const (
 	serverID = "0a1b2c3d4e"
 	runID    = "f00df00df00df00df00df00df00df00df00df00d"
 
-	// These are values of pool.Request.Look.
+	// These are values of protocol.Request.Look.
 	listed   = "- 9999999999 " + serverID
 	unlisted = "- 9999999999"
 )
@@ -33,7 +33,7 @@ var identity = map[string]string{
 }
 
 // origin is what a client learns from identity.
-var origin = pool.Origin{Run: runID, Age: 4250 * ms}
+var origin = protocol.Origin{Run: runID, Age: 4250 * ms}
 
 // withIdentity runs the test in Lua 5.1 and in Lua 5.4, on a server that tells who it is.
 func withIdentity(t *testing.T, test func(w *world)) {
@@ -41,7 +41,7 @@ func withIdentity(t *testing.T, test func(w *world)) {
 		t.Run("Lua "+version, func(t *testing.T) {
 			inVirtualTime(t, func(w *world) {
 				if version == "5.4" {
-					w.node = pool.NewRedis(startLua54(w.T, w.node.Commander()))
+					w.node = protocol.NewRedis(startLua54(w.T, w.node.Commander()))
 				}
 				for section, text := range identity {
 					w.SetInfo(section, text)
@@ -57,16 +57,18 @@ func (w *world) editInfo(section, old, replacement string) {
 	w.SetInfo(section, strings.Replace(identity[section], old, replacement, 1))
 }
 
-func looking(look string, req pool.Request) pool.Request {
+func looking(look string, req protocol.Request) protocol.Request {
 	req.Look = look
 	return req
 }
 
 // tries returns the request that set.lua serves.
-func tries(look, value string) pool.Request { return looking(look, request(pool.Acquire, value)) }
+func tries(look, value string) protocol.Request {
+	return looking(look, request(protocol.Acquire, value))
+}
 
 // wantsSeen is like wants, and compares the contents of the Origin.
-func (w *world) wantsSeen(want pool.Answer, req pool.Request) {
+func (w *world) wantsSeen(want protocol.Answer, req protocol.Request) {
 	w.Helper()
 	if got, err := w.node.Ask(w.Context(), req); !reflect.DeepEqual(got, want) || err != nil {
 		w.Errorf("with the look %q: got %+v, %+v, %v, want %+v, %+v", req.Look, got, got.Origin, err, want, want.Origin)
@@ -82,23 +84,23 @@ func (w *world) wantsInfos(want int) {
 }
 
 // eachAcquire runs the test with a request for each script that contains look.lua. Each request acquires a free lock.
-func eachAcquire(t *testing.T, test func(w *world, req pool.Request)) {
-	edit := func(req pool.Request, f func(*pool.Request)) pool.Request {
+func eachAcquire(t *testing.T, test func(w *world, req protocol.Request)) {
+	edit := func(req protocol.Request, f func(*protocol.Request)) protocol.Request {
 		f(&req)
 		return req
 	}
-	fencedWait := edit(waits("a", ""), func(req *pool.Request) { req.Fenced = true })
-	shortCounter := func(req *pool.Request) { req.CounterTTL = time.Minute }
-	all := map[string]pool.Request{
-		"set":                     request(pool.Acquire, "a"),
-		"acquire":                 edit(request(pool.Acquire, "a"), func(req *pool.Request) { req.Explain = true }),
+	fencedWait := edit(waits("a", ""), func(req *protocol.Request) { req.Fenced = true })
+	shortCounter := func(req *protocol.Request) { req.CounterTTL = time.Minute }
+	all := map[string]protocol.Request{
+		"set":                     request(protocol.Acquire, "a"),
+		"acquire":                 edit(request(protocol.Acquire, "a"), func(req *protocol.Request) { req.Explain = true }),
 		"wait":                    waits("a", ""),
-		"claim":                   edit(waits("a", ""), func(req *pool.Request) { req.OwnKey = true }),
+		"claim":                   edit(waits("a", ""), func(req *protocol.Request) { req.OwnKey = true }),
 		"vote+acquire":            fenced("a"),
 		"vote+wait":               fencedWait,
 		"counterttl+vote+acquire": edit(fenced("a"), shortCounter),
 		"counterttl+vote+wait":    edit(fencedWait, shortCounter),
-		"join+wait":               asReader(pool.Acquire, "a"),
+		"join+wait":               asReader(protocol.Acquire, "a"),
 	}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		t.Run(name, func(t *testing.T) { withIdentity(t, func(w *world) { test(w, all[name]) }) })
@@ -106,7 +108,7 @@ func eachAcquire(t *testing.T, test func(w *world, req pool.Request)) {
 }
 
 // withoutLook returns the answer to a request that does not look, and the keys that it leaves. It then deletes those keys.
-func (w *world) withoutLook(req pool.Request) (pool.Answer, []string) {
+func (w *world) withoutLook(req protocol.Request) (protocol.Answer, []string) {
 	w.Helper()
 	a, err := w.node.Ask(w.Context(), req)
 	if err != nil || a.Server != "" {
@@ -118,7 +120,7 @@ func (w *world) withoutLook(req pool.Request) (pool.Answer, []string) {
 }
 
 func TestListedServerRunsTheAcquire(t *testing.T) {
-	eachAcquire(t, func(w *world, req pool.Request) {
+	eachAcquire(t, func(w *world, req protocol.Request) {
 		want, keys := w.withoutLook(req)
 		want.Server = serverID
 		w.wantsSeen(want, looking(listed, req))
@@ -127,18 +129,18 @@ func TestListedServerRunsTheAcquire(t *testing.T) {
 }
 
 func TestAnyServerRunsTheAcquireAndDescribesItself(t *testing.T) {
-	eachAcquire(t, func(w *world, req pool.Request) {
+	eachAcquire(t, func(w *world, req protocol.Request) {
 		want, keys := w.withoutLook(req)
 		want.Server, want.Origin = serverID, &origin
-		w.wantsSeen(want, looking(pool.AnyServer, req))
+		w.wantsSeen(want, looking(protocol.AnyServer, req))
 		w.wantsKeys(keys...)
 	})
 }
 
 func TestUnlistedServerRunsNothing(t *testing.T) {
-	eachAcquire(t, func(w *world, req pool.Request) {
+	eachAcquire(t, func(w *world, req protocol.Request) {
 		for _, look := range []string{unlisted, "-"} {
-			w.wantsSeen(pool.Answer{Server: serverID, Origin: &origin}, looking(look, req))
+			w.wantsSeen(protocol.Answer{Server: serverID, Origin: &origin}, looking(look, req))
 			w.wantsKeys()
 		}
 	})
@@ -146,17 +148,17 @@ func TestUnlistedServerRunsNothing(t *testing.T) {
 
 func TestLookAtAListedServerReadsOneSection(t *testing.T) {
 	withIdentity(t, func(w *world) {
-		w.wants(pool.Answer{State: pool.Yes, Server: serverID}, tries(listed, "a"))
+		w.wants(protocol.Answer{State: protocol.Yes, Server: serverID}, tries(listed, "a"))
 		w.wantsInfos(1)
 	})
 }
 
 func TestSetLeavesATakenLockAlone(t *testing.T) {
 	withIdentity(t, func(w *world) {
-		w.wants(pool.Answer{State: pool.Yes, Server: serverID}, tries(listed, "a"))
+		w.wants(protocol.Answer{State: protocol.Yes, Server: serverID}, tries(listed, "a"))
 		time.Sleep(500 * ms)
 		for _, value := range []string{"a", "b"} {
-			w.wants(pool.Answer{State: pool.Other, Server: serverID}, tries(listed, value))
+			w.wants(protocol.Answer{State: protocol.Other, Server: serverID}, tries(listed, value))
 		}
 		w.wantsKeys("k = a, 1s")
 	})
@@ -180,7 +182,7 @@ func TestReplicaRepliesReadOnlyToALook(t *testing.T) {
 			withIdentity(t, func(w *world) {
 				w.editInfo("replication", "role:master", "role:slave")
 				w.Refuse("SET", refusal)
-				for _, look := range []string{listed, unlisted, pool.AnyServer} {
+				for _, look := range []string{listed, unlisted, protocol.AnyServer} {
 					w.wantsRefusal(readOnly, tries(look, "a"))
 				}
 			})
@@ -195,29 +197,29 @@ func TestOriginOfAServer(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		section, old, replacement string
-		want                      pool.Origin // without Run
+		want                      protocol.Origin // without Run
 	}{
-		"a promoted replica":     {"replication", "replid2:00000000000", "replid2:00abcdef123", pool.Origin{Age: origin.Age, Predecessor: "00abcdef12"}},
-		"no second id":           {"replication", "master_replid2:", "other:", pool.Origin{Age: origin.Age}},
-		"no server_time_usec":    {"server", "server_time_usec:", "other:", pool.Origin{Age: 4 * time.Second}},
-		"early in a second":      {"server", "250999", "007000", pool.Origin{Age: 4007 * ms}},
-		"just started":           {"server", "seconds:5", "seconds:0", pool.Origin{}},
-		"a clock that went back": {"server", "seconds:5", "seconds:-30", pool.Origin{}},
-		"a Redis Cluster":        {"server", "standalone", "cluster", pool.Origin{Age: origin.Age, Cluster: true}},
-		"Valkey":                 {"server", "redis_mode", "server_mode", pool.Origin{Age: origin.Age}},
-		"a cluster of Valkey":    {"server", "redis_mode:standalone", "server_mode:cluster", pool.Origin{Age: origin.Age, Cluster: true}},
-		"no mode":                {"server", "redis_mode", "other", pool.Origin{Age: origin.Age}},
-		"a former replica":       {"stats", "input_bytes:0", "input_bytes:205", pool.Origin{Age: origin.Age, Fed: true}},
-		"a loaded AOF":           {"persistence", rewrite, aof(-1, 4096, 88), pool.Origin{Age: origin.Age, Loaded: true}},
-		"an AOF without keys":    {"persistence", rewrite, aof(-1, 88, 88), pool.Origin{Age: origin.Age}},
-		"a new AOF with writes":  {"persistence", rewrite, aof(-1, 4096, 0), pool.Origin{Age: origin.Age}},
-		"a rewritten AOF":        {"persistence", rewrite, aof(0, 4096, 4096), pool.Origin{Age: origin.Age}},
+		"a promoted replica":     {"replication", "replid2:00000000000", "replid2:00abcdef123", protocol.Origin{Age: origin.Age, Predecessor: "00abcdef12"}},
+		"no second id":           {"replication", "master_replid2:", "other:", protocol.Origin{Age: origin.Age}},
+		"no server_time_usec":    {"server", "server_time_usec:", "other:", protocol.Origin{Age: 4 * time.Second}},
+		"early in a second":      {"server", "250999", "007000", protocol.Origin{Age: 4007 * ms}},
+		"just started":           {"server", "seconds:5", "seconds:0", protocol.Origin{}},
+		"a clock that went back": {"server", "seconds:5", "seconds:-30", protocol.Origin{}},
+		"a Redis Cluster":        {"server", "standalone", "cluster", protocol.Origin{Age: origin.Age, Cluster: true}},
+		"Valkey":                 {"server", "redis_mode", "server_mode", protocol.Origin{Age: origin.Age}},
+		"a cluster of Valkey":    {"server", "redis_mode:standalone", "server_mode:cluster", protocol.Origin{Age: origin.Age, Cluster: true}},
+		"no mode":                {"server", "redis_mode", "other", protocol.Origin{Age: origin.Age}},
+		"a former replica":       {"stats", "input_bytes:0", "input_bytes:205", protocol.Origin{Age: origin.Age, Fed: true}},
+		"a loaded AOF":           {"persistence", rewrite, aof(-1, 4096, 88), protocol.Origin{Age: origin.Age, Loaded: true}},
+		"an AOF without keys":    {"persistence", rewrite, aof(-1, 88, 88), protocol.Origin{Age: origin.Age}},
+		"a new AOF with writes":  {"persistence", rewrite, aof(-1, 4096, 0), protocol.Origin{Age: origin.Age}},
+		"a rewritten AOF":        {"persistence", rewrite, aof(0, 4096, 4096), protocol.Origin{Age: origin.Age}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withIdentity(t, func(w *world) {
 				w.editInfo(test.section, test.old, test.replacement)
 				test.want.Run = runID
-				w.wantsSeen(pool.Answer{Server: serverID, Origin: &test.want}, tries(unlisted, "a"))
+				w.wantsSeen(protocol.Answer{Server: serverID, Origin: &test.want}, tries(unlisted, "a"))
 			})
 		})
 	}
@@ -234,8 +236,8 @@ func TestServerThatTellsNothingRunsTheAcquire(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withIdentity(t, func(w *world) {
 				hide(w)
-				w.wants(pool.Answer{State: pool.Yes}, tries(unlisted, "a"))
-				w.wants(pool.Answer{State: pool.Other}, tries(pool.AnyServer, "b"))
+				w.wants(protocol.Answer{State: protocol.Yes}, tries(unlisted, "a"))
+				w.wants(protocol.Answer{State: protocol.Other}, tries(protocol.AnyServer, "b"))
 				w.wantsKeys("k = a, 1.5s")
 			})
 		})
@@ -244,7 +246,7 @@ func TestServerThatTellsNothingRunsTheAcquire(t *testing.T) {
 
 // An aclChecker gives each script the function redis.acl_check_cmd of Redis 7, which miniredis lacks.
 type aclChecker struct {
-	pool.Commander
+	protocol.Commander
 	body string // of the function, whose first parameter is command
 }
 
@@ -259,16 +261,16 @@ func (c aclChecker) Do(ctx context.Context, timeout time.Duration, args ...any) 
 func TestLookAsksForItsRightFirst(t *testing.T) {
 	for name, test := range map[string]struct {
 		body  string
-		want  pool.Answer
+		want  protocol.Answer
 		infos int
 	}{
-		"allowed": {"return command == 'INFO'", pool.Answer{State: pool.Yes, Server: serverID}, 1},
-		"denied":  {"return command ~= 'INFO'", pool.Answer{State: pool.Yes}, 0},
-		"renamed": {"error('Invalid command passed to redis.acl_check_cmd()')", pool.Answer{State: pool.Yes}, 0},
+		"allowed": {"return command == 'INFO'", protocol.Answer{State: protocol.Yes, Server: serverID}, 1},
+		"denied":  {"return command ~= 'INFO'", protocol.Answer{State: protocol.Yes}, 0},
+		"renamed": {"error('Invalid command passed to redis.acl_check_cmd()')", protocol.Answer{State: protocol.Yes}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withIdentity(t, func(w *world) {
-				w.node = pool.NewRedis(aclChecker{w.node.Commander(), test.body})
+				w.node = protocol.NewRedis(aclChecker{w.node.Commander(), test.body})
 				w.wants(test.want, tries(listed, "a"))
 				w.wantsInfos(test.infos)
 			})

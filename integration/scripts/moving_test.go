@@ -6,13 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // A movingSlot is a server that is moving the slot of all keys to another server. It refuses a script unless all of its
 // keys exist, and denies a running script each key that no longer exists.
 type movingSlot struct {
-	pool.Commander
+	protocol.Commander
 	server *Server
 }
 
@@ -30,33 +31,33 @@ func (m movingSlot) Do(ctx context.Context, timeout time.Duration, args ...any) 
 }
 
 // moveSlot makes the server a movingSlot. From then on, the test must send only scripts.
-func (w *world) moveSlot() { w.node = pool.NewRedis(movingSlot{w.node.Commander(), w.Server}) }
+func (w *world) moveSlot() { w.node = protocol.NewRedis(movingSlot{w.node.Commander(), w.Server}) }
 
 func TestReadersLeaveAMovingSlot(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
-		w.wantsState(pool.Yes, asReader(pool.Acquire, "a"))
+		w.wantsState(protocol.Yes, asReader(protocol.Acquire, "a"))
 		w.moveSlot()
-		w.wantsState(pool.Yes, asReader(pool.Acquire, "b"))
-		w.wantsState(pool.Yes, asReader(pool.Extend, "a"))
-		w.wantsState(pool.Yes, asReader(pool.Release, "a"))
+		w.wantsState(protocol.Yes, asReader(protocol.Acquire, "b"))
+		w.wantsState(protocol.Yes, asReader(protocol.Extend, "a"))
+		w.wantsState(protocol.Yes, asReader(protocol.Release, "a"))
 		w.wantsKeys("k = redlatch:readers, 1.5s", readersKey+` = "b+reads=" 946684801500, 1.5s`)
-		w.wantsState(pool.Yes, asReader(pool.Release, "b"))
+		w.wantsState(protocol.Yes, asReader(protocol.Release, "b"))
 		w.wantsKeys()
 	})
 }
 
 func TestWriterFollowsInAMovingSlot(t *testing.T) {
-	for name, holder := range map[string]pool.Request{"a reader": asReader(pool.Acquire, "a"), "a writer": request(pool.Acquire, "a")} {
+	for name, holder := range map[string]protocol.Request{"a reader": asReader(protocol.Acquire, "a"), "a writer": request(protocol.Acquire, "a")} {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, func(w *world) {
 				in := w.listen("in")
-				w.wantsState(pool.Yes, holder)
+				w.wantsState(protocol.Yes, holder)
 				w.join(waits("writer", "in"))
 				w.moveSlot()
-				holder.Op, holder.HandOver, holder.Again, holder.RollCall = pool.Release, true, true, true
-				w.wantsState(pool.Yes, holder)
+				holder.Op, holder.HandOver, holder.Again, holder.RollCall = protocol.Release, true, true, true
+				w.wantsState(protocol.Yes, holder)
 				in.wants("writer")
-				w.wantsState(pool.Yes, again(waits("writer", "in")))
+				w.wantsState(protocol.Yes, again(waits("writer", "in")))
 				w.wantsKeys("k = writer, 1.5s")
 			})
 		})
@@ -64,13 +65,13 @@ func TestWriterFollowsInAMovingSlot(t *testing.T) {
 }
 
 func TestLastClientLeavesTheQueueInAMovingSlot(t *testing.T) {
-	for name, req := range map[string]pool.Request{"release": request(pool.Release, "a"), "retain": retains("a", time.Hour)} {
+	for name, req := range map[string]protocol.Request{"release": request(protocol.Release, "a"), "retain": retains("a", time.Hour)} {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, func(w *world) {
 				w.wants(acquired, waits("holder", ""))
 				w.join(waits("a", ""))
 				w.moveSlot()
-				w.wants(pool.Answer{State: pool.Other}, again(req))
+				w.wants(protocol.Answer{State: protocol.Other}, again(req))
 				w.wantsKeys("k = holder, 1.499999s")
 			})
 		})
@@ -80,12 +81,12 @@ func TestLastClientLeavesTheQueueInAMovingSlot(t *testing.T) {
 // The script empties the set of the readers before it fails. The lock is supported all the same.
 func TestReaderIsNotRefusedForGoodInAMovingSlot(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
-		reader := asReader(pool.Acquire, "a")
+		reader := asReader(protocol.Acquire, "a")
 		w.Set("k", reader.Value)
 		w.ZAdd(readersKey, bubbleStart, "broken")
 		w.moveSlot()
 		_, err := w.node.Ask(w.Context(), reader)
-		if _, permanent := pool.Remedy(err); err == nil || permanent || errors.Is(err, pool.ErrUnsupported) {
+		if _, permanent := protocol.Remedy(err); err == nil || permanent || errors.Is(err, protocol.ErrUnsupported) {
 			w.Errorf("got %v, want a temporary error", err)
 		}
 	})
@@ -97,9 +98,9 @@ func TestPermitsPollInAMovingSlot(t *testing.T) {
 		w.occupy(0)
 		w.wantsPlace(seeks("a", "", 1), 1)
 		w.ZAdd(offersKey, 0, " 1 other")
-		refusals := new(pool.Refusals)
-		w.node = pool.NewRedisWithRefusals(movingSlot{w.node.Commander(), w.Server}, refusals)
-		w.wantsState(pool.Other, seeks("a", "", 1))
+		refusals := new(protocol.Refusals)
+		w.node = protocol.NewRedisWithRefusals(movingSlot{w.node.Commander(), w.Server}, refusals)
+		w.wantsState(protocol.Other, seeks("a", "", 1))
 		if !refusals.Moving("k") {
 			w.Error("the refusal counts as permanent, want a moving slot")
 		}

@@ -7,14 +7,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // passes returns the release of one of k permits by "holder", which has waited with the given value.
-func passes(value, inbox string, permit, k int) pool.Request {
-	req := request(pool.Release, "holder")
-	req.Name, req.Inbox, req.HandOver = pool.PermitKey("k", permit), inbox, true
-	req.Pass = &pool.Pass{Name: "k", Value: value, Permits: k, Permit: permit}
+func passes(value, inbox string, permit, k int) protocol.Request {
+	req := request(protocol.Release, "holder")
+	req.Name, req.Inbox, req.HandOver = protocol.PermitKey("k", permit), inbox, true
+	req.Pass = &protocol.Pass{Name: "k", Value: value, Permits: k, Permit: permit}
 	return req
 }
 
@@ -30,18 +31,18 @@ func (w *world) saturate() *inbox {
 }
 
 func TestReleaseOffersItsPermitOnce(t *testing.T) {
-	for _, hold := range []time.Duration{0, 3 * pool.Reservation} {
+	for _, hold := range []time.Duration{0, 3 * protocol.Reservation} {
 		inVirtualTime(t, func(w *world) {
 			in := w.saturate()
 			time.Sleep(hold)
 			w.wantsPlace(passes("a", "in", 0, 2), 0, offerOf(0, "a"))
 			in.wants("permit 0 b")
-			w.wantsState(pool.Absent, passes("a", "in", 0, 2))
+			w.wantsState(protocol.Absent, passes("a", "in", 0, 2))
 			w.Set("k", "next")
-			w.wantsState(pool.Other, passes("a", "in", 0, 2))
+			w.wantsState(protocol.Other, passes("a", "in", 0, 2))
 			in.wants()
 			w.wantsSeekers("in 2 c")
-			w.wantsState(pool.Yes, request(pool.Check, "next"))
+			w.wantsState(protocol.Yes, request(protocol.Check, "next"))
 		})
 	}
 }
@@ -49,7 +50,7 @@ func TestReleaseOffersItsPermitOnce(t *testing.T) {
 func TestPermitZeroGoesToTheClientOfAPlainLock(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		in := w.saturate()
-		w.wantsState(pool.Other, waits("plain", "in"))
+		w.wantsState(protocol.Other, waits("plain", "in"))
 		w.wantsPlace(passes("a", "in", 0, 2), 0, offerOf(0, "a"))
 		in.wants("plain")
 		w.wantsSeekers("in 2 b", "in 2 c")
@@ -64,7 +65,7 @@ func TestFailedOfferDoesNotHideTheRelease(t *testing.T) {
 		"wrong type":  func(w *world) { w.Del(offersKey); w.Set(offersKey, "data") },
 		"moving slot": (*world).moveSlot,
 		"moving slot with all keys": func(w *world) {
-			w.wantsState(pool.Other, waits("plain", ""))
+			w.wantsState(protocol.Other, waits("plain", ""))
 			w.moveSlot()
 		},
 	} {
@@ -72,7 +73,7 @@ func TestFailedOfferDoesNotHideTheRelease(t *testing.T) {
 			inVirtualTime(t, func(w *world) {
 				w.saturate()
 				fault(w)
-				w.wants(pool.Answer{State: pool.Yes}, passes("a", "in", 0, 2))
+				w.wants(protocol.Answer{State: protocol.Yes}, passes("a", "in", 0, 2))
 				if w.Exists("k") {
 					w.Error("the permit is still taken")
 				}
@@ -83,7 +84,7 @@ func TestFailedOfferDoesNotHideTheRelease(t *testing.T) {
 
 // A filter shows each command to a function, which can change the command, or refuse it with an error.
 type filter struct {
-	pool.Commander
+	protocol.Commander
 	see func(args []any) error
 }
 
@@ -99,16 +100,16 @@ func TestRefusedPassKeepsBothQueues(t *testing.T) {
 	for _, refusal := range []string{"ERR unknown script", "NOPERM No permissions to access a key", "CROSSSLOT Keys", "DENIED"} {
 		inVirtualTime(t, func(w *world) {
 			in, refused := w.saturate(), 0
-			w.node = pool.NewRedis(filter{w.node.Commander(), func(args []any) error {
-				if refusal == "" || scriptText(args) != pool.Scripts()["pass"].Text {
+			w.node = protocol.NewRedis(filter{w.node.Commander(), func(args []any) error {
+				if refusal == "" || scriptText(args) != protocol.Scripts()["pass"].Text {
 					return nil
 				}
 				refused++
 				return &pool.ServerError{Message: refusal}
 			}})
-			w.wantsState(pool.Other, waits("plain", "in"))
-			w.wants(pool.Answer{State: pool.Yes}, passes("a", "in", 0, 2))
-			w.wants(pool.Answer{State: pool.Yes}, passes("other", "in", 1, 2))
+			w.wantsState(protocol.Other, waits("plain", "in"))
+			w.wants(protocol.Answer{State: protocol.Yes}, passes("a", "in", 0, 2))
+			w.wants(protocol.Answer{State: protocol.Yes}, passes("other", "in", 1, 2))
 			w.wantsPlace(quits("other", "in", 2), 0)
 			in.wants("plain", "permit 1 b")
 			if refused != 1 {
@@ -129,24 +130,24 @@ func TestPassIsIgnoredIfOnlyTheLockIsRenamed(t *testing.T) {
 		w.Set("app:k", "holder")
 		byWrapper := passes("a", "", 0, 2)
 		byWrapper.Name = "app:k"
-		w.wants(pool.Answer{State: pool.Yes}, byWrapper)
+		w.wants(protocol.Answer{State: protocol.Yes}, byWrapper)
 
 		w.Set("app:k", "holder")
-		w.node = pool.NewRedis(filter{w.node.Commander(), func(args []any) error {
+		w.node = protocol.NewRedis(filter{w.node.Commander(), func(args []any) error {
 			args[3] = "app:" + args[3].(string)
 			return nil
 		}})
-		w.wants(pool.Answer{State: pool.Yes}, passes("a", "", 0, 2))
+		w.wants(protocol.Answer{State: protocol.Yes}, passes("a", "", 0, 2))
 		w.wantsKeys()
 	})
 }
 
 func TestInvalidPassIsNotSent(t *testing.T) {
-	for name, change := range map[string]func(*pool.Request){
-		"an acquire":     func(r *pool.Request) { r.Op = pool.Acquire },
-		"a retention":    func(r *pool.Request) { r.RetainAs, r.RetainUntil = "kept", time.Now().Add(time.Hour) },
-		"a booking":      func(r *pool.Request) { r.Booking = 1 },
-		"no such permit": func(r *pool.Request) { r.Pass.Permit = 2 },
+	for name, change := range map[string]func(*protocol.Request){
+		"an acquire":     func(r *protocol.Request) { r.Op = protocol.Acquire },
+		"a retention":    func(r *protocol.Request) { r.RetainAs, r.RetainUntil = "kept", time.Now().Add(time.Hour) },
+		"a booking":      func(r *protocol.Request) { r.Booking = 1 },
+		"no such permit": func(r *protocol.Request) { r.Pass.Permit = 2 },
 	} {
 		req := passes("a", "", 0, 2)
 		change(&req)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
@@ -20,42 +20,44 @@ const (
 )
 
 // seeks returns a request that looks at all k permits, and joins their wait queue. The client polls if inbox is empty.
-func seeks(value, inbox string, k int) pool.Request {
-	req := request(pool.Check, value)
+func seeks(value, inbox string, k int) protocol.Request {
+	req := request(protocol.Check, value)
 	req.Listens, req.Inbox = inbox != "", inbox
-	req.Permits = &pool.PermitRequest{Permits: k, Count: k}
+	req.Permits = &protocol.PermitRequest{Permits: k, Count: k}
 	return req
 }
 
 // quits returns a request that leaves the wait queue, and looks at all k permits.
-func quits(value, inbox string, k int) pool.Request {
+func quits(value, inbox string, k int) protocol.Request {
 	req := seeks(value, inbox, k)
 	req.Listens, req.Permits.Leave = false, true
 	return req
 }
 
-func offerOf(permit int, value string) pool.Offer { return pool.Offer{Permit: permit, Value: value} }
+func offerOf(permit int, value string) protocol.Offer {
+	return protocol.Offer{Permit: permit, Value: value}
+}
 
 // occupy sets the keys of the permits for a minute.
 func (w *world) occupy(permits ...int) {
 	for _, permit := range permits {
-		w.Set(pool.PermitKey("k", permit), "holder")
-		w.SetTTL(pool.PermitKey("k", permit), time.Minute)
+		w.Set(protocol.PermitKey("k", permit), "holder")
+		w.SetTTL(protocol.PermitKey("k", permit), time.Minute)
 	}
 }
 
 func (w *world) vacate(permits ...int) {
 	for _, permit := range permits {
-		w.Del(pool.PermitKey("k", permit))
+		w.Del(protocol.PermitKey("k", permit))
 	}
 }
 
 // wantsPlace sends a request, and checks the client's place and the offers in the answer. It then waits for a
 // microsecond, so that the next client arrives later.
-func (w *world) wantsPlace(req pool.Request, place int, offers ...pool.Offer) pool.Answer {
+func (w *world) wantsPlace(req protocol.Request, place int, offers ...protocol.Offer) protocol.Answer {
 	w.Helper()
 	a, err := w.node.Ask(w.Context(), req)
-	if err != nil || a.State != pool.Yes || a.Permits == nil {
+	if err != nil || a.State != protocol.Yes || a.Permits == nil {
 		w.Fatalf("%q asks: got %+v, %v, want the answer of the wait queue", req.Value, a, err)
 	}
 	if a.Permits.Place != place || !slices.Equal(a.Permits.Offers, offers) {
@@ -82,7 +84,7 @@ func TestFreePermitIsOfferedOnce(t *testing.T) {
 		if got := w.wantsPlace(seeks("c", "", 3), 1).Permits; got.Free != 2 || got.Next != 201*ms {
 			t.Errorf("got %+v, want two free permits, and an offer that lapses in 200 ms", got)
 		}
-		if w.Exists(pool.PermitKey("k", 0)) || w.Exists(pool.PermitKey("k", 2)) {
+		if w.Exists(protocol.PermitKey("k", 0)) || w.Exists(protocol.PermitKey("k", 2)) {
 			t.Errorf("got the keys %q, want no lock for an offer", w.Keys())
 		}
 	})
@@ -106,9 +108,9 @@ func TestPermitsAreOfferedInOrderOfArrival(t *testing.T) {
 
 func TestOnlyTheRequestedPermitsAreExamined(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
-		const k = pool.MaxPermits
+		const k = protocol.MaxPermits
 		w.occupy(k - 2)
-		last := func(value string) pool.Request {
+		last := func(value string) protocol.Request {
 			req := seeks(value, "", k)
 			req.Permits.First, req.Permits.Count = k-2, 3
 			return req
@@ -124,8 +126,8 @@ func TestOnlyTheRequestedPermitsAreExamined(t *testing.T) {
 func TestAnswerHasTheNextExpiryOfAPermit(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		w.occupy(0, 1)
-		w.SetTTL(pool.PermitKey("k", 1), time.Second)
-		w.Set(pool.PermitKey("k", 2), "a key that never expires")
+		w.SetTTL(protocol.PermitKey("k", 1), time.Second)
+		w.Set(protocol.PermitKey("k", 2), "a key that never expires")
 		if got := w.wantsPlace(seeks("a", "", 3), 1).Permits; got.Free != 0 || got.Next != 1001*ms {
 			t.Errorf("got %+v, want no free permit until a second has passed", got)
 		}
@@ -181,7 +183,7 @@ func TestCollectReportsTheOffersToPollingClients(t *testing.T) {
 		in.wants("permit 1 b")
 		collects.Permits.Collect = true
 		w.wantsPlace(collects, 1, offerOf(0, "a"), offerOf(2, "c with spaces"))
-		time.Sleep(pool.Reservation)
+		time.Sleep(protocol.Reservation)
 		collects.Permits.Count = 0
 		w.wantsPlace(collects, 1)
 	})
@@ -228,7 +230,7 @@ func TestLapsedOfferEvictsTheProcess(t *testing.T) {
 		w.wantsPlace(seeks("b", "frozen", 2), 2)
 		w.vacate(1)
 		w.wantsPlace(seeks("c", "in", 2), 2)
-		time.Sleep(pool.Reservation - ms)
+		time.Sleep(protocol.Reservation - ms)
 		w.wantsPlace(seeks("c", "in", 2), 2)
 		time.Sleep(ms)
 		w.wantsPlace(seeks("c", "in", 2), 0, offerOf(1, "c"))
@@ -259,12 +261,12 @@ func TestFrozenWaitersCostTwoOffers(t *testing.T) {
 						w.enqueue(entries, inbox(w, i), 2)
 					}
 					w.wantsPlace(quits("holder", "", 2), 0)
-					time.Sleep(pool.Reservation)
+					time.Sleep(protocol.Reservation)
 					live := seeks("live", "in", 2)
 					if _, err := w.node.Ask(w.Context(), live); err != nil {
 						t.Fatal(err)
 					}
-					time.Sleep(pool.Reservation - ms)
+					time.Sleep(protocol.Reservation - ms)
 					if a, err := w.node.Ask(w.Context(), live); err != nil || a.Permits.Place > 1 {
 						t.Errorf("got %+v, %v, want no client ahead", a.Permits, err)
 					}
@@ -289,7 +291,7 @@ func TestRollCallKeepsTheOrderOfLiveClients(t *testing.T) {
 		w.wantsPlace(seeks("d", "", 2), 4)
 		w.vacate(1)
 		w.wantsPlace(quits("holder", "", 2), 0)
-		time.Sleep(pool.Reservation)
+		time.Sleep(protocol.Reservation)
 		w.wantsPlace(seeks("e", "in", 2), 2)
 		in.wants("permit 1 b", "c")
 		c.Waited = time.Since(start)
@@ -310,7 +312,7 @@ func TestRollCallsAreAReservationApart(t *testing.T) {
 		}
 		w.wantsPlace(seeks("d", "", 3), 0, offerOf(0, "d")) // the first roll call
 		w.wantsPlace(seeks("e", "in", 3), 1)
-		time.Sleep(pool.Reservation - ms)
+		time.Sleep(protocol.Reservation - ms)
 		w.wantsPlace(seeks("f", "in", 3), 2)
 		in.wants()
 		time.Sleep(ms)
@@ -328,7 +330,7 @@ func TestWorkForPermitsDoesNotGrowWithTheQueue(t *testing.T) {
 		"lapsed offer": func(w *world, n int) {
 			w.wantsPlace(seeks("first", "in", k), 0, offerOf(1, "first"))
 			w.enqueue(n, "in", k)
-			time.Sleep(pool.Reservation)
+			time.Sleep(protocol.Reservation)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -365,7 +367,7 @@ func TestClientWithoutNotificationsPollsForAPermit(t *testing.T) {
 		in, test := w.listen("in"), seeks("a", "in", 2)
 		test.TestInbox = true
 		w.occupy(0, 1)
-		wantsMember := func(req pool.Request, member string) {
+		wantsMember := func(req protocol.Request, member string) {
 			w.Helper()
 			if a := w.wantsPlace(req, 1); a.NotSubscribed != (member[0] == ' ') {
 				t.Errorf("got %+v for the member %q", a, member)
@@ -391,7 +393,7 @@ func TestKeysOfDeadPermitClientsExpire(t *testing.T) {
 		if !w.Exists(permitsKey) || !w.Exists(offersKey) {
 			t.Errorf("got the keys %q, want a queue and an offer", w.Keys())
 		}
-		time.Sleep(pool.QueueTTL)
+		time.Sleep(protocol.QueueTTL)
 		w.wantsKeys()
 	})
 }
@@ -401,7 +403,7 @@ func TestPermitsWithoutAQueue(t *testing.T) {
 	for _, denied := range []string{"TIME", "ZREM", "ZADD", "ZRANGEBYSCORE"} {
 		inVirtualTime(t, func(w *world) {
 			w.Deny(denied)
-			w.wants(pool.Answer{State: pool.Absent}, seeks("a", "", 2))
+			w.wants(protocol.Answer{State: protocol.Absent}, seeks("a", "", 2))
 			w.wantsKeys()
 		})
 	}
@@ -426,7 +428,7 @@ func TestSimulatedPermitsAnswerLikeTheScript(t *testing.T) {
 				want, err := simulated.Ask(w.Context(), req)
 				got, other := w.node.Ask(w.Context(), req)
 				if got.Permits != nil {
-					slices.SortFunc(got.Permits.Offers, func(a, b pool.Offer) int { return a.Permit - b.Permit })
+					slices.SortFunc(got.Permits.Offers, func(a, b protocol.Offer) int { return a.Permit - b.Permit })
 				}
 				if !reflect.DeepEqual(got, want) || err != nil || other != nil {
 					w.Errorf("the script answers %+v, %+v, %v, and the simulation %+v, %+v, %v", got, got.Permits, other, want, want.Permits, err)
@@ -446,10 +448,10 @@ func TestSimulatedPermitsAnswerLikeTheScript(t *testing.T) {
 
 // randomPermitRequest returns a request to the wait queue, or one that acquires or releases a permit. The clients have
 // different numbers of permits. Some of them poll, and one has no subscription for its inbox.
-func randomPermitRequest(random *rand.Rand, elapsed time.Duration) pool.Request {
+func randomPermitRequest(random *rand.Rand, elapsed time.Duration) protocol.Request {
 	if random.IntN(3) == 0 {
-		req := request([]pool.Op{pool.Acquire, pool.Acquire, pool.Release}[random.IntN(3)], "holder")
-		req.Name = pool.PermitKey("k", random.IntN(4))
+		req := request([]protocol.Op{protocol.Acquire, protocol.Acquire, protocol.Release}[random.IntN(3)], "holder")
+		req.Name = protocol.PermitKey("k", random.IntN(4))
 		return req
 	}
 	client := random.IntN(8)

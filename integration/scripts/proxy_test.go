@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // A checkingProxy reads each script, and rejects the script unless each command has a literal name, and names its key as
 // KEYS[n]. It does not matter whether the script would run that command.
-type checkingProxy struct{ pool.Commander }
+type checkingProxy struct{ protocol.Commander }
 
 var (
 	anyCommand   = regexp.MustCompile(`redis\.p?call[(,].{0,30}`)
@@ -35,7 +36,7 @@ func scriptText(args []any) string {
 	case "EVAL":
 		return args[1].(string)
 	case "EVALSHA":
-		for _, s := range pool.Scripts() {
+		for _, s := range protocol.Scripts() {
 			if args[1] == s.Hash {
 				return s.Text
 			}
@@ -47,26 +48,26 @@ func scriptText(args []any) string {
 // behindProxy is like inVirtualTime, with a checkingProxy before the server.
 func behindProxy(t *testing.T, test func(w *world)) {
 	inVirtualTime(t, func(w *world) {
-		w.node = pool.NewRedis(checkingProxy{w.node.Commander()})
+		w.node = protocol.NewRedis(checkingProxy{w.node.Commander()})
 		test(w)
 	})
 }
 
 func TestEachRequestBehindAProxy(t *testing.T) {
 	behindProxy(t, func(w *world) {
-		yes := pool.Answer{State: pool.Yes}
+		yes := protocol.Answer{State: protocol.Yes}
 		w.wants(yes, waits("holder", ""))
 		w.wants(taken(1500*ms, 0), again(waits("a", "in")))
-		raise := request(pool.Extend, "holder")
+		raise := request(protocol.Extend, "holder")
 		raise.Fence = 7
 		w.wants(yes, raise)
-		w.wants(pool.Answer{State: pool.Yes, TTL: 1500 * ms}, seeks("holder", "", 2))
-		w.wants(pool.Answer{State: pool.Other}, again(request(pool.Release, "a")))
+		w.wants(protocol.Answer{State: protocol.Yes, TTL: 1500 * ms}, seeks("holder", "", 2))
+		w.wants(protocol.Answer{State: protocol.Other}, again(request(protocol.Release, "a")))
 		rollCall := handOver("holder", "")
 		rollCall.RollCall = true
 		w.wants(yes, rollCall)
 		w.wants(yes, waits("a", "in"))
-		w.wants(pool.Answer{State: pool.Yes, Retained: true}, retains("a", time.Second))
+		w.wants(protocol.Answer{State: protocol.Yes, Retained: true}, retains("a", time.Second))
 		w.wantsKeys("k = kept, 1s")
 	})
 }
@@ -75,13 +76,13 @@ func TestReservedLockIsClaimedWithoutTheQueue(t *testing.T) {
 	behindProxy(t, func(w *world) {
 		own := waits("a", "")
 		own.OwnKey = true
-		w.wants(pool.Answer{State: pool.Other, TTL: ms, Place: pool.Joined}, own)
+		w.wants(protocol.Answer{State: protocol.Other, TTL: ms, Place: protocol.Joined}, own)
 		w.wantsKeys()
 
 		w.Set("k", "a")
-		w.SetTTL("k", pool.Reservation)
-		w.wants(pool.Answer{State: pool.Other, TTL: pool.Reservation, Owner: "a"}, waits("b", ""))
-		w.wants(pool.Answer{State: pool.Yes, Owner: "a"}, again(waits("a", "")))
+		w.SetTTL("k", protocol.Reservation)
+		w.wants(protocol.Answer{State: protocol.Other, TTL: protocol.Reservation, Owner: "a"}, waits("b", ""))
+		w.wants(protocol.Answer{State: protocol.Yes, Owner: "a"}, again(waits("a", "")))
 		w.wantsKeys("k = a, 1.5s")
 	})
 }
@@ -127,15 +128,15 @@ func TestFeaturesThatAProxyRejects(t *testing.T) {
 
 func TestStatusBehindAProxy(t *testing.T) {
 	behindProxy(t, func(w *world) {
-		w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "holder"))
-		want := pool.Entry{Name: "k", Held: true, Value: "holder", TTL: 1500 * ms}
-		if got, err := w.node.Read(w.Context(), request(pool.Check, "read")); got != want || err != nil {
+		w.wants(protocol.Answer{State: protocol.Yes}, request(protocol.Acquire, "holder"))
+		want := protocol.Entry{Name: "k", Held: true, Value: "holder", TTL: 1500 * ms}
+		if got, err := w.node.Read(w.Context(), request(protocol.Check, "read")); got != want || err != nil {
 			w.Errorf("Read: got %+v, %v, want %+v", got, err, want)
 		}
 		if got, err := w.node.Record(w.Context(), 0, "k"); !got.Held || got.Owner != want.Value || got.TTL != want.TTL || err != nil {
 			w.Errorf("Record: got %+v, %v, want %+v", got, err, want)
 		}
-		if got, err := w.node.ForceRelease(w.Context(), 0, "k", "holder", "operator", time.Second); got.State != pool.Yes || err != nil {
+		if got, err := w.node.ForceRelease(w.Context(), 0, "k", "holder", "operator", time.Second); got.State != protocol.Yes || err != nil {
 			w.Errorf("ForceRelease: got %+v, %v, want yes", got, err)
 		}
 	})
@@ -144,11 +145,11 @@ func TestStatusBehindAProxy(t *testing.T) {
 // A dry run has the same result as the request that it stands for.
 func TestDryRunBehindAProxy(t *testing.T) {
 	behindProxy(t, func(w *world) {
-		w.wantsDryRun("<nil>", request(pool.Acquire, "a"))
-		fenced := request(pool.Acquire, "a")
+		w.wantsDryRun("<nil>", request(protocol.Acquire, "a"))
+		fenced := request(protocol.Acquire, "a")
 		fenced.Fenced = true
-		for _, req := range []pool.Request{waits("a", ""), fenced} {
-			if err := w.node.DryRun(w.Context(), req); !pool.Forbidden(err) {
+		for _, req := range []protocol.Request{waits("a", ""), fenced} {
+			if err := w.node.DryRun(w.Context(), req); !protocol.Forbidden(err) {
 				w.Errorf("%+v: got %v, want the refusal of the proxy", req, err)
 			}
 		}

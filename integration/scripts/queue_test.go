@@ -8,40 +8,40 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // The helper waits returns a request that acquires the lock or, if the lock is taken, joins the wait queue. The
 // argument inbox names the channel on which the client listens for notifications. It is empty if the client polls.
-func waits(value, inbox string) pool.Request {
-	req := request(pool.Acquire, value)
+func waits(value, inbox string) protocol.Request {
+	req := request(protocol.Acquire, value)
 	req.Wait, req.Listens, req.Inbox = true, inbox != "", inbox
 	return req
 }
 
 // The helper again marks req as a retry by a client that might already be in the queue.
-func again(req pool.Request) pool.Request {
+func again(req protocol.Request) protocol.Request {
 	req.Again = true
 	return req
 }
 
 // taken returns the answer that a waiting client receives while the client named "holder" holds the lock.
-func taken(ttl time.Duration, place int) pool.Answer {
-	return pool.Answer{State: pool.Other, TTL: ttl, Owner: "holder", Place: place}
+func taken(ttl time.Duration, place int) protocol.Answer {
+	return protocol.Answer{State: protocol.Other, TTL: ttl, Owner: "holder", Place: place}
 }
 
 // join makes clients join the queue, one client per microsecond.
-func (w *world) join(clients ...pool.Request) {
+func (w *world) join(clients ...protocol.Request) {
 	w.Helper()
 	for _, req := range clients {
-		if a, err := w.node.Ask(context.Background(), req); a.State != pool.Other || a.Place != pool.Joined {
+		if a, err := w.node.Ask(context.Background(), req); a.State != protocol.Other || a.Place != protocol.Joined {
 			w.Fatalf("%q joins: got %+v, %v", req.Value, a, err)
 		}
 		time.Sleep(us)
 	}
 }
 
-var acquired = pool.Answer{State: pool.Yes, Place: pool.Joined}
+var acquired = protocol.Answer{State: protocol.Yes, Place: protocol.Joined}
 
 func TestWaitJoinsTheQueue(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
@@ -49,12 +49,12 @@ func TestWaitJoinsTheQueue(t *testing.T) {
 		w.wants(acquired, waits("holder", ""))
 		w.wantsKeys("k = holder, 1.5s")
 		time.Sleep(500 * ms)
-		w.wants(taken(1000*ms, pool.Joined), waits("a", "in"))
+		w.wants(taken(1000*ms, protocol.Joined), waits("a", "in"))
 		w.wantsKeys("k = holder, 1s", queueKey+` = "in a" 946684800500000, 1m29.7s`)
 		time.Sleep(100 * ms)
 		earlier := waits("b", "")
 		earlier.Waited = 500 * ms
-		w.wants(taken(900*ms, pool.Joined), earlier)
+		w.wants(taken(900*ms, protocol.Joined), earlier)
 		w.wantsKeys("k = holder, 900ms", queueKey+` = " b" 946684800100000, "in a" 946684800500000, 1m29.7s`)
 	})
 }
@@ -92,9 +92,9 @@ func TestWaitRemovesClientsThatStoppedListening(t *testing.T) {
 		gone := w.listen("gone")
 		w.listen("in")
 		w.wants(acquired, waits("holder", ""))
-		w.wants(taken(1500*ms, pool.Joined), waits("a", "gone"))
+		w.wants(taken(1500*ms, protocol.Joined), waits("a", "gone"))
 		time.Sleep(us)
-		w.wants(taken(1499*ms, pool.Joined), waits("b", "in"))
+		w.wants(taken(1499*ms, protocol.Joined), waits("b", "in"))
 		w.wants(taken(1499*ms, 2), again(waits("b", "in")))
 		gone.leave()
 		w.wants(taken(1499*ms, 1), again(waits("b", "in")))
@@ -110,7 +110,7 @@ func TestWaitChangesBetweenPollingAndListening(t *testing.T) {
 		polls, listens := waits("a", ""), waits("a", "in")
 		polls.Inbox = "in"
 		w.wants(acquired, waits("holder", ""))
-		w.wants(taken(1500*ms, pool.Joined), polls)
+		w.wants(taken(1500*ms, protocol.Joined), polls)
 		w.wants(taken(1500*ms, 1), again(listens))
 		w.wantsKeys("k = holder, 1.5s", queueKey+` = "in a" 946684800000000, 1m29.7s`)
 		w.wants(taken(1500*ms, 1), again(polls))
@@ -124,13 +124,13 @@ func TestWaitAcquiresAFreeLock(t *testing.T) {
 		inVirtualTime(t, func(w *world) {
 			w.listen("in")
 			w.wants(acquired, waits("holder", ""))
-			w.wants(taken(1500*ms, pool.Joined), waits("a", inbox))
+			w.wants(taken(1500*ms, protocol.Joined), waits("a", inbox))
 			time.Sleep(us)
-			w.wants(taken(1499*ms, pool.Joined), waits("b", inbox))
+			w.wants(taken(1499*ms, protocol.Joined), waits("b", inbox))
 			time.Sleep(1500 * ms)
 			next := again(waits("a", inbox))
 			next.ReportNext = true
-			w.wants(pool.Answer{State: pool.Yes, Place: pool.Joined, Next: inbox + " b"}, next)
+			w.wants(protocol.Answer{State: protocol.Yes, Place: protocol.Joined, Next: inbox + " b"}, next)
 			w.wantsKeys("k = a, 1.5s", queueKey+` = "`+inbox+` b" 946684800000001, 1m28.2s`)
 			w.wants(handedTo("a"), again(waits("a", inbox))) // this client has the lock already
 		})
@@ -139,8 +139,8 @@ func TestWaitAcquiresAFreeLock(t *testing.T) {
 
 // handOver returns a request to release the lock and hand it to another client. The second argument names the
 // recipient. If it is empty, the first client in the queue receives the lock.
-func handOver(value, next string) pool.Request {
-	req := request(pool.Release, value)
+func handOver(value, next string) protocol.Request {
+	req := request(protocol.Release, value)
 	req.HandOver, req.Next = true, next
 	return req
 }
@@ -149,10 +149,10 @@ func TestNewcomerDefersToTheFirstClient(t *testing.T) {
 	newcomer := waits("new", "in")
 	newcomer.Defers = true
 	for name, test := range map[string]struct {
-		first pool.Request
-		want  pool.Answer
+		first protocol.Request
+		want  protocol.Answer
 	}{
-		"listens":             {waits("first", "in"), pool.Answer{State: pool.Other, TTL: pool.Reservation, Owner: "first", Place: pool.Joined}},
+		"listens":             {waits("first", "in"), protocol.Answer{State: protocol.Other, TTL: protocol.Reservation, Owner: "first", Place: protocol.Joined}},
 		"polls":               {waits("first", ""), acquired},
 		"has stopped":         {waits("first", "gone"), acquired},
 		"is the client again": {waits("new", "in"), acquired},
@@ -163,7 +163,7 @@ func TestNewcomerDefersToTheFirstClient(t *testing.T) {
 				w.wants(acquired, waits("holder", ""))
 				w.join(test.first)
 				gone.leave()
-				w.wants(pool.Answer{State: pool.Yes}, request(pool.Release, "holder"))
+				w.wants(protocol.Answer{State: protocol.Yes}, request(protocol.Release, "holder"))
 				w.wants(test.want, newcomer)
 				in.wants(strings.Fields(test.want.Owner)...)
 			})
@@ -176,8 +176,8 @@ func TestReleaseHandsTheLockOver(t *testing.T) {
 		in := w.listen("in")
 		w.wants(acquired, waits("holder", ""))
 		w.join(waits("a", "in"), waits("b", ""), waits("c", "in"), waits("d", "in"))
-		w.wants(pool.Answer{State: pool.Other}, handOver("another", ""))
-		w.wants(pool.Answer{State: pool.Yes}, handOver("holder", ""))
+		w.wants(protocol.Answer{State: protocol.Other}, handOver("another", ""))
+		w.wants(protocol.Answer{State: protocol.Yes}, handOver("holder", ""))
 		in.wants("a")
 		w.wantsKeys("k = a, 300ms", queueKey+` = " b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.699999s`)
 
@@ -185,14 +185,14 @@ func TestReleaseHandsTheLockOver(t *testing.T) {
 		w.wants(handedTo("a"), again(waits("a", "in"))) // "a" accepts the lock, and the key gets the full expiry
 		w.wantsKeys("k = a, 1.5s", queueKey+` = " b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.400999s`)
 
-		w.wants(pool.Answer{State: pool.Yes}, handOver("a", "in d"))
+		w.wants(protocol.Answer{State: protocol.Yes}, handOver("a", "in d"))
 		in.wants("d")
 		// Client "a" has left the queue, and "b" polls, so "c" receives the lock.
-		w.wants(pool.Answer{State: pool.Yes}, handOver("d", "in a"))
+		w.wants(protocol.Answer{State: protocol.Yes}, handOver("d", "in a"))
 		in.wants("c")
-		w.wants(pool.Answer{State: pool.Yes}, handOver("c", " b"))
-		w.wants(pool.Answer{State: pool.Absent}, request(pool.Check, "b"))
-		w.wants(pool.Answer{State: pool.Absent}, handOver("c", ""))
+		w.wants(protocol.Answer{State: protocol.Yes}, handOver("c", " b"))
+		w.wants(protocol.Answer{State: protocol.Absent}, request(protocol.Check, "b"))
+		w.wants(protocol.Answer{State: protocol.Absent}, handOver("c", ""))
 	})
 }
 
@@ -202,17 +202,17 @@ func TestReleaseSkipsClientsThatStoppedListening(t *testing.T) {
 		w.listen("in")
 		w.wants(acquired, waits("holder", ""))
 		for i := range 40 { // more clients than the script reads at a time
-			w.wants(taken(1500*ms, pool.Joined), waits(strconv.Itoa(i), "gone"))
+			w.wants(taken(1500*ms, protocol.Joined), waits(strconv.Itoa(i), "gone"))
 		}
-		w.wants(taken(1500*ms, pool.Joined), waits("b", "gone"))
+		w.wants(taken(1500*ms, protocol.Joined), waits("b", "gone"))
 		time.Sleep(us)
-		w.wants(taken(1499*ms, pool.Joined), waits("c", "in"))
+		w.wants(taken(1499*ms, protocol.Joined), waits("c", "in"))
 		time.Sleep(us)
-		w.wants(taken(1499*ms, pool.Joined), waits("d", "gone"))
+		w.wants(taken(1499*ms, protocol.Joined), waits("d", "gone"))
 		gone.leave()
-		w.wants(pool.Answer{State: pool.Yes}, handOver("holder", "gone b"))
+		w.wants(protocol.Answer{State: protocol.Yes}, handOver("holder", "gone b"))
 		w.wantsKeys("k = c, 300ms", queueKey+` = "gone d" 946684800000002, 1m29.7s`)
-		w.wants(pool.Answer{State: pool.Yes}, handOver("c", ""))
+		w.wants(protocol.Answer{State: protocol.Yes}, handOver("c", ""))
 		w.wantsKeys()
 	})
 }
@@ -221,23 +221,23 @@ func TestReleaseSkipsClientsThatStoppedListening(t *testing.T) {
 func TestReleaseLeavesTheQueue(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		in := w.listen("in")
-		leaves := func(value string) pool.Request {
-			req := request(pool.Release, value)
+		leaves := func(value string) protocol.Request {
+			req := request(protocol.Release, value)
 			req.Again, req.Inbox = true, "in"
 			return req
 		}
 		w.wants(acquired, waits("holder", ""))
 		w.join(waits("a", ""), waits("b", "in"), waits("c", "in"), waits("d", "in"))
-		w.wants(pool.Answer{State: pool.Other}, leaves("a"))
+		w.wants(protocol.Answer{State: protocol.Other}, leaves("a"))
 		in.wants("b")
-		w.wants(pool.Answer{State: pool.Other}, leaves("c"))
+		w.wants(protocol.Answer{State: protocol.Other}, leaves("c"))
 		in.wants()
 		w.wantsKeys("k = holder, 1.499996s", queueKey+` = "in b" 946684800000001, "in d" 946684800000003, 1m29.699999s`)
 
 		// A client can hold the lock while it is still listed in the queue. Its release must then delete both the lock
 		// key and the queue entry.
 		w.Set("k", "b")
-		w.wants(pool.Answer{State: pool.Yes}, leaves("b"))
+		w.wants(protocol.Answer{State: protocol.Yes}, leaves("b"))
 		in.wants()
 		w.wantsKeys(queueKey + ` = "in d" 946684800000003, 1m29.699999s`)
 
@@ -246,22 +246,22 @@ func TestReleaseLeavesTheQueue(t *testing.T) {
 		w.Set("k", "d")
 		both := handOver("d", "")
 		both.Again, both.Inbox = true, "in"
-		w.wants(pool.Answer{State: pool.Yes}, both)
+		w.wants(protocol.Answer{State: protocol.Yes}, both)
 		w.wantsKeys()
-		w.wants(pool.Answer{State: pool.Absent}, leaves("d"))
+		w.wants(protocol.Answer{State: protocol.Absent}, leaves("d"))
 	})
 }
 
 // Another process has waited with the value, and has acquired the lock on other servers.
 func TestReleaseByValueLeavesTheQueue(t *testing.T) {
-	for name, release := range map[string]pool.Request{"handover": handOver("b", ""), "retain": retains("b", time.Minute)} {
+	for name, release := range map[string]protocol.Request{"handover": handOver("b", ""), "retain": retains("b", time.Minute)} {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, func(w *world) {
 				w.listen("in")
 				w.wants(acquired, waits("holder", ""))
 				w.join(waits("a b", "in"), waits("b", "in"), waits("bb", "in"))
 				release.Again, release.Inbox, release.RetainUntil = true, "another", time.Now().Add(time.Minute)
-				w.wants(pool.Answer{State: pool.Other}, release)
+				w.wants(protocol.Answer{State: protocol.Other}, release)
 				w.wantsKeys("k = holder, 1.499997s", queueKey+` = "in a b" 946684800000000, "in bb" 946684800000002, 1m29.699999s`)
 			})
 		})
@@ -279,7 +279,7 @@ end
 `
 	inVirtualTime(t, func(w *world) {
 		wantsReply := func(want, script string, keysAndArgs ...any) {
-			args := append([]any{"EVAL", old + pool.Scripts()[script].Text}, keysAndArgs...)
+			args := append([]any{"EVAL", old + protocol.Scripts()[script].Text}, keysAndArgs...)
 			if got, _, err := w.node.Commander().Do(w.Context(), 0, args...); fmt.Sprint(got) != want || err != nil {
 				t.Errorf("%s: got %v, %v, want %s", script, got, err, want)
 			}
@@ -295,6 +295,6 @@ end
 }
 
 // handedTo returns the answer to a waiting client that finds its own value in the key.
-func handedTo(value string) pool.Answer {
-	return pool.Answer{State: pool.Yes, Place: pool.Joined, Owner: value}
+func handedTo(value string) protocol.Answer {
+	return protocol.Answer{State: protocol.Yes, Place: protocol.Joined, Owner: value}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -19,14 +20,14 @@ import (
 const readersKey = "k:redlatch:{k}:readers"
 
 // asReader is like request for the reader with the given name.
-func asReader(op pool.Op, name string) pool.Request {
-	req := request(op, name+pool.ReaderSuffix)
+func asReader(op protocol.Op, name string) protocol.Request {
+	req := request(op, name+protocol.ReaderSuffix)
 	req.AsReader = true
 	return req
 }
 
 // wantsState sends a request and checks the state of the answer.
-func (w *world) wantsState(want pool.State, req pool.Request) {
+func (w *world) wantsState(want protocol.State, req protocol.Request) {
 	w.Helper()
 	if got, err := w.node.Ask(w.Context(), req); got.State != want || err != nil {
 		w.Errorf("%v by %q: got %v, %v, want %v", req.Op, req.Value, got.State, err, want)
@@ -36,10 +37,10 @@ func (w *world) wantsState(want pool.State, req pool.Request) {
 // A request that sets a missing entry for the rest of the expiry can arrive after an extension.
 func TestLateAcquireDoesNotShortenAReader(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
-		long := asReader(pool.Acquire, "a")
+		long := asReader(protocol.Acquire, "a")
 		long.Expiry = time.Minute
-		w.wantsState(pool.Yes, long)
-		w.wantsState(pool.Yes, asReader(pool.Acquire, "a"))
+		w.wantsState(protocol.Yes, long)
+		w.wantsState(protocol.Yes, asReader(protocol.Acquire, "a"))
 		time.Sleep(time.Second)
 		w.wantsKeys("k = redlatch:readers, 59s", readersKey+` = "a+reads=" 946684860000, 59s`)
 	})
@@ -47,56 +48,56 @@ func TestLateAcquireDoesNotShortenAReader(t *testing.T) {
 
 func TestMarkerLastsAsLongAsTheLastReader(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
-		long := asReader(pool.Acquire, "long")
+		long := asReader(protocol.Acquire, "long")
 		long.Expiry = time.Minute
-		w.wantsState(pool.Yes, long)
-		w.wantsState(pool.Yes, asReader(pool.Acquire, "short"))
+		w.wantsState(protocol.Yes, long)
+		w.wantsState(protocol.Yes, asReader(protocol.Acquire, "short"))
 		time.Sleep(time.Second)
-		w.wantsState(pool.Yes, asReader(pool.Extend, "short"))
+		w.wantsState(protocol.Yes, asReader(protocol.Extend, "short"))
 		w.wantsKeys("k = redlatch:readers, 59s", readersKey+` = "short+reads=" 946684802500, "long+reads=" 946684860000, 59s`)
-		w.wantsState(pool.Yes, asReader(pool.Release, "long"))
-		w.wantsState(pool.Absent, asReader(pool.Extend, "long"))
+		w.wantsState(protocol.Yes, asReader(protocol.Release, "long"))
+		w.wantsState(protocol.Absent, asReader(protocol.Extend, "long"))
 		w.wantsKeys("k = redlatch:readers, 1.5s", readersKey+` = "short+reads=" 946684802500, 1.5s`)
-		w.wantsState(pool.Yes, asReader(pool.Release, "short"))
+		w.wantsState(protocol.Yes, asReader(protocol.Release, "short"))
 		w.wantsKeys()
 	})
 }
 
 func TestReadersWithoutTheMarkerDoNotCount(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
-		w.wantsState(pool.Yes, asReader(pool.Acquire, "old"))
+		w.wantsState(protocol.Yes, asReader(protocol.Acquire, "old"))
 		w.Del("k")
-		w.wantsState(pool.Absent, asReader(pool.Extend, "old"))
-		w.wantsState(pool.Yes, request(pool.Acquire, "writer"))
-		w.wantsState(pool.Other, asReader(pool.Extend, "old"))
-		w.wantsState(pool.Yes, request(pool.Release, "writer"))
-		w.wantsState(pool.Yes, asReader(pool.Acquire, "new"))
-		w.wantsState(pool.Absent, asReader(pool.Extend, "old"))
+		w.wantsState(protocol.Absent, asReader(protocol.Extend, "old"))
+		w.wantsState(protocol.Yes, request(protocol.Acquire, "writer"))
+		w.wantsState(protocol.Other, asReader(protocol.Extend, "old"))
+		w.wantsState(protocol.Yes, request(protocol.Release, "writer"))
+		w.wantsState(protocol.Yes, asReader(protocol.Acquire, "new"))
+		w.wantsState(protocol.Absent, asReader(protocol.Extend, "old"))
 	})
 }
 
 func TestMarkerWithoutItsReadersExcludesAllClients(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
-		w.wantsState(pool.Yes, asReader(pool.Acquire, "old"))
+		w.wantsState(protocol.Yes, asReader(protocol.Acquire, "old"))
 		w.Del(readersKey)
-		w.wantsState(pool.Other, asReader(pool.Acquire, "new"))
-		w.wantsState(pool.Other, asReader(pool.Extend, "old"))
-		w.wantsState(pool.Other, asReader(pool.Release, "old"))
+		w.wantsState(protocol.Other, asReader(protocol.Acquire, "new"))
+		w.wantsState(protocol.Other, asReader(protocol.Extend, "old"))
+		w.wantsState(protocol.Other, asReader(protocol.Release, "old"))
 		w.wantsKeys("k = redlatch:readers, 1.5s")
 	})
 }
 
 func TestGuardRefusesEachWayOfAReader(t *testing.T) {
-	for name, before := range map[string]pool.Request{
-		"a free lock":   request(pool.Check, "other"),
-		"other readers": asReader(pool.Acquire, "other"),
-		"its entry":     asReader(pool.Acquire, "a"),
-		"a hand-over":   request(pool.Acquire, "a"+pool.ReaderSuffix),
+	for name, before := range map[string]protocol.Request{
+		"a free lock":   request(protocol.Check, "other"),
+		"other readers": asReader(protocol.Acquire, "other"),
+		"its entry":     asReader(protocol.Acquire, "a"),
+		"a hand-over":   request(protocol.Acquire, "a"+protocol.ReaderSuffix),
 	} {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, func(w *world) {
 				w.node.Ask(w.Context(), before)
-				req := asReader(pool.Acquire, "a")
+				req := asReader(protocol.Acquire, "a")
 				req.Guard = time.Second
 				if _, err := w.node.Ask(w.Context(), req); !errors.Is(err, pool.ErrQuarantined) {
 					w.Errorf("got %v, want %v", err, pool.ErrQuarantined)
@@ -126,7 +127,7 @@ func TestReaderWithoutPermission(t *testing.T) {
 }
 
 // A firstKeyHook adds a prefix to the first key of each script, but not to the other keys.
-type firstKeyHook struct{ pool.Commander }
+type firstKeyHook struct{ protocol.Commander }
 
 func (h firstKeyHook) Do(ctx context.Context, timeout time.Duration, args ...any) (any, bool, error) {
 	args = slices.Clone(args)
@@ -136,7 +137,7 @@ func (h firstKeyHook) Do(ctx context.Context, timeout time.Duration, args ...any
 
 func TestReaderBehindAHookThatChangesOneKey(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
-		l := redlatch.New(pool.NewRedis(firstKeyHook{w.node.Commander()}))
+		l := redlatch.New(protocol.NewRedis(firstKeyHook{w.node.Commander()}))
 		err := l.Do(w.Context(), "k", func(context.Context) error { return nil }, redlatch.WithShared())
 		if !errors.Is(err, redlatch.ErrConfig) || !strings.Contains(err.Error(), "all keys") {
 			w.Errorf("got %v, want ErrConfig with advice", err)
@@ -148,9 +149,9 @@ func TestReaderBehindAHookThatChangesOneKey(t *testing.T) {
 func TestWorkOfAReaderDoesNotGrowWithPollingReaders(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		for i := range 500 {
-			w.ZAdd(queueKey, bubbleStart-1, fmt.Sprint(" ", i, pool.ReaderSuffix))
+			w.ZAdd(queueKey, bubbleStart-1, fmt.Sprint(" ", i, protocol.ReaderSuffix))
 		}
-		w.wantsState(pool.Yes, asReader(pool.Acquire, "new"))
+		w.wantsState(protocol.Yes, asReader(protocol.Acquire, "new"))
 		if got := len(w.TakeCommands()); got > 50 {
 			w.Errorf("the script has run %d commands, want at most 50", got)
 		}
@@ -184,30 +185,30 @@ func TestReaderScriptsAgreeWithMemory(t *testing.T) {
 }
 
 // randomRequest returns a request of one of two writers and four readers. One writer and one reader poll.
-func randomRequest(random *rand.Rand) pool.Request {
+func randomRequest(random *rand.Rand) protocol.Request {
 	client := random.IntN(6)
-	op := []pool.Op{pool.Acquire, pool.Acquire, pool.Acquire, pool.Extend, pool.Release, pool.Release, pool.Check}[random.IntN(7)]
+	op := []protocol.Op{protocol.Acquire, protocol.Acquire, protocol.Acquire, protocol.Extend, protocol.Release, protocol.Release, protocol.Check}[random.IntN(7)]
 	req := asReader(op, fmt.Sprint(client))
 	if client < 2 {
 		req = request(op, fmt.Sprint(client))
 	}
 	req.Inbox, req.Listens = "inbox", client%5 != 0
 	req.Again, req.HandOver, req.Explain = true, random.IntN(4) > 0, true
-	if op == pool.Release && random.IntN(4) == 0 {
+	if op == protocol.Release && random.IntN(4) == 0 {
 		req.Inbox = "elsewhere"
 	}
 	req.Defers = random.IntN(2) == 0
-	if op == pool.Check {
+	if op == protocol.Check {
 		req.Lengthen, req.Expiry = random.IntN(3) > 0, time.Duration(1+random.IntN(2))*time.Second
 	}
-	req.Wait = op == pool.Acquire && (client < 2 || random.IntN(4) > 0)
+	req.Wait = op == protocol.Acquire && (client < 2 || random.IntN(4) > 0)
 	return maybeBooks(random, req)
 }
 
 // outcome sends a request, and describes its answer and the state of the lock.
-func outcome(w *world, node pool.Reader, req pool.Request) string {
+func outcome(w *world, node protocol.Reader, req protocol.Request) string {
 	a, askErr := node.Ask(w.Context(), req)
-	e, readErr := node.Read(w.Context(), request(pool.Check, "read"))
+	e, readErr := node.Read(w.Context(), request(protocol.Check, "read"))
 	if err := errors.Join(askErr, readErr); err != nil {
 		w.Fatal(err)
 	}

@@ -4,27 +4,27 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // The helper retains returns a request that releases the lock "k" without deleting its key. Instead, the key gets the
 // value "kept" and expires after the duration d.
-func retains(value string, d time.Duration) pool.Request {
+func retains(value string, d time.Duration) protocol.Request {
 	req := handOver(value, "")
 	req.RetainAs, req.RetainUntil = "kept", time.Now().Add(d)
 	return req
 }
 
-var retained = pool.Answer{State: pool.Yes, Retained: true}
+var retained = protocol.Answer{State: protocol.Yes, Retained: true}
 
 // A release can retain the key, that is, leave it on the server for a while. After that, delayed or repeated requests
 // from the former holder must not change the key.
 func TestRetain(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		retain := retains("holder", 800*ms)
-		w.wants(pool.Answer{State: pool.Absent}, retain)
-		w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "holder"))
-		w.wants(pool.Answer{State: pool.Other}, retains("another", time.Minute))
+		w.wants(protocol.Answer{State: protocol.Absent}, retain)
+		w.wants(protocol.Answer{State: protocol.Yes}, request(protocol.Acquire, "holder"))
+		w.wants(protocol.Answer{State: protocol.Other}, retains("another", time.Minute))
 		w.wantsKeys("k = holder, 1.5s")
 		time.Sleep(300*ms - us)
 		w.wants(retained, retain)
@@ -32,16 +32,16 @@ func TestRetain(t *testing.T) {
 		time.Sleep(100 * ms)
 		w.wants(retained, retain) // a retry, as if the first reply had been lost
 		w.wants(retained, retains("holder", time.Minute))
-		w.wants(pool.Answer{State: pool.Other}, request(pool.Extend, "holder"))
-		w.wants(pool.Answer{State: pool.Other}, request(pool.Release, "holder"))
-		w.wants(pool.Answer{State: pool.Other}, handOver("holder", ""))
-		w.wants(pool.Answer{State: pool.Other}, retains("holder", 0))
+		w.wants(protocol.Answer{State: protocol.Other}, request(protocol.Extend, "holder"))
+		w.wants(protocol.Answer{State: protocol.Other}, request(protocol.Release, "holder"))
+		w.wants(protocol.Answer{State: protocol.Other}, handOver("holder", ""))
+		w.wants(protocol.Answer{State: protocol.Other}, retains("holder", 0))
 		w.wantsKeys("k = kept, 401ms")
 		time.Sleep(401 * ms)
 		w.wantsKeys()
 
-		w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "holder"))
-		w.wants(pool.Answer{State: pool.Yes}, retains("holder", ms-1))
+		w.wants(protocol.Answer{State: protocol.Yes}, request(protocol.Acquire, "holder"))
+		w.wants(protocol.Answer{State: protocol.Yes}, retains("holder", ms-1))
 		w.wantsKeys()
 	})
 }
@@ -63,9 +63,9 @@ func TestRetainNotifiesOfEarlierExpiry(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			inVirtualTime(t, func(w *world) {
 				gone, in := w.listen("gone"), w.listen("in")
-				w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "holder"))
+				w.wants(protocol.Answer{State: protocol.Yes}, request(protocol.Acquire, "holder"))
 				w.join(waits("a", ""), waits("b", "gone"), waits("c", "in"), waits("d", "in"))
-				w.wants(pool.Answer{State: pool.Yes}, request(pool.Extend, "holder"))
+				w.wants(protocol.Answer{State: protocol.Yes}, request(protocol.Extend, "holder"))
 				gone.leave()
 				w.Deny(test.denied)
 				w.wants(retained, retains("holder", test.left))
@@ -97,16 +97,16 @@ func TestRetainOfAKeyThatNeverExpires(t *testing.T) {
 func TestRetainLeavesTheQueue(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		in := w.listen("in")
-		leaves := func(value string) pool.Request {
+		leaves := func(value string) protocol.Request {
 			req := again(retains(value, time.Minute))
 			req.Inbox = "in"
 			return req
 		}
-		w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "holder"))
+		w.wants(protocol.Answer{State: protocol.Yes}, request(protocol.Acquire, "holder"))
 		w.join(waits("a", "in"), waits("holder2", ""), waits("b", "in"), waits("c", ""), waits("d", "in"))
-		w.wants(pool.Answer{State: pool.Other}, leaves("b"))
+		w.wants(protocol.Answer{State: protocol.Other}, leaves("b"))
 		in.wants()
-		w.wants(pool.Answer{State: pool.Other}, leaves("a"))
+		w.wants(protocol.Answer{State: protocol.Other}, leaves("a"))
 		in.wants("d")
 		w.Set("k", "holder2")
 		w.SetTTL("k", time.Second)
@@ -125,7 +125,7 @@ func TestRetainWithoutTheQueue(t *testing.T) {
 		in := w.listen("in")
 		retain := again(retains("holder", time.Second))
 		for _, denied := range [][]string{{"ZRANGE", "ZREM", "PTTL"}, {"ZRANGE", "ZREM", "PTTL", "PUBLISH"}, {"PUBLISH"}} {
-			w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "holder"))
+			w.wants(protocol.Answer{State: protocol.Yes}, request(protocol.Acquire, "holder"))
 			w.Deny(denied...)
 			w.wants(retained, retain)
 			w.wantsKeys("k = kept, 1s")
@@ -133,7 +133,7 @@ func TestRetainWithoutTheQueue(t *testing.T) {
 			w.Del("k")
 		}
 
-		w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "holder"))
+		w.wants(protocol.Answer{State: protocol.Yes}, request(protocol.Acquire, "holder"))
 		w.join(waits("a", "in"))
 		w.TakeCommands()
 		w.wantsReply("1", "retain", 1, "k", "holder", "kept", 1000, "in")

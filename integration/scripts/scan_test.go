@@ -8,13 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A patchedScripts runs each script after a text that defines the function refusal. The script receives the result of
 // refusal(key) as an error, unless that result is nil or false.
 type patchedScripts struct {
-	pool.Commander
+	protocol.Commander
 	refusal string
 }
 
@@ -51,14 +51,14 @@ func TestScanWithADeniedKey(t *testing.T) {
 		"The user executing the script can't access at least one of the keys mentioned in the command arguments": nil,
 		"ERR Script attempted to access a non local key in a cluster node":                                       nil,
 		"ERR Attempted to access a non local key in a cluster node":                                              nil,
-		"ERR script tried accessing undeclared key, key: denied":                                                 pool.ErrUnsupported,
+		"ERR script tried accessing undeclared key, key: denied":                                                 protocol.ErrUnsupported,
 	} {
 		inVirtualTime(t, func(w *world) {
 			w.Set("allowed", "holder")
 			w.Set("denied", "holder")
 			denies := fmt.Sprintf("local function refusal(key) return key == 'denied' and %q end", refusal)
 			var names []string
-			err := pool.NewRedis(patchedScripts{w.node.Commander(), denies}).Scan(w.Context(), pool.Request{}, func(page []pool.Entry) {
+			err := protocol.NewRedis(patchedScripts{w.node.Commander(), denies}).Scan(w.Context(), protocol.Request{}, func(page []protocol.Entry) {
 				for _, e := range page {
 					names = append(names, e.Name)
 				}

@@ -14,7 +14,7 @@ import (
 	"github.com/alicebob/miniredis/v2/server"
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
@@ -136,11 +136,11 @@ func (s *Server) dial(t testing.TB) redis.Conn {
 	return redis.NewConn(conn, 0, 0)
 }
 
-// Node returns a pool.Redis that is connected to the server.
-func (s *Server) Node(t testing.TB) *pool.Redis {
+// Node returns a protocol.Redis that is connected to the server.
+func (s *Server) Node(t testing.TB) *protocol.Redis {
 	p := &redis.Pool{MaxIdle: 10, Dial: func() (redis.Conn, error) { return s.dial(t), nil }}
 	t.Cleanup(func() { p.Close() })
-	return pool.NewRedis(redigo.NewPool(p).(interface{ Commander() pool.Commander }).Commander())
+	return protocol.NewRedis(redigo.NewPool(p).(interface{ Commander() protocol.Commander }).Commander())
 }
 
 // Keys returns a description of each key, sorted by name. A description shows the key's contents and its time to live.

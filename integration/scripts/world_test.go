@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -29,7 +30,7 @@ const bubbleStart = 946_684_800_000_000
 type world struct {
 	*testing.T
 	*Server
-	node *pool.Redis
+	node *protocol.Redis
 }
 
 // inVirtualTime runs the test in a synctest bubble, with an empty server.
@@ -41,12 +42,12 @@ func inVirtualTime(t *testing.T, test func(w *world)) {
 }
 
 // request returns a request for the lock "k" with the given value, and with an expiry of 1500 ms.
-func request(op pool.Op, value string) pool.Request {
-	return pool.Request{Op: op, Name: "k", Value: value, Expiry: 1500 * time.Millisecond}
+func request(op protocol.Op, value string) protocol.Request {
+	return protocol.Request{Op: op, Name: "k", Value: value, Expiry: 1500 * time.Millisecond}
 }
 
 // wants sends a request and checks the answer.
-func (w *world) wants(want pool.Answer, req pool.Request) {
+func (w *world) wants(want protocol.Answer, req protocol.Request) {
 	w.Helper()
 	if got, err := w.node.Ask(context.Background(), req); got != want || err != nil {
 		w.Errorf("%v by %q: got %+v, %v, want %+v", req.Op, req.Value, got, err, want)
@@ -54,7 +55,7 @@ func (w *world) wants(want pool.Answer, req pool.Request) {
 }
 
 // wantsRefusal sends a request and checks that the server rejects it with the given message.
-func (w *world) wantsRefusal(message string, req pool.Request) {
+func (w *world) wantsRefusal(message string, req protocol.Request) {
 	w.Helper()
 	var refusal *pool.ServerError
 	if _, err := w.node.Ask(context.Background(), req); !errors.As(err, &refusal) || refusal.Message != message {
@@ -73,7 +74,7 @@ func (w *world) wantsKeys(want ...string) {
 // wantsReply runs a script directly, and checks its reply.
 func (w *world) wantsReply(want, script string, keysAndArgs ...any) {
 	w.Helper()
-	args := append([]any{"EVAL", pool.Scripts()[script].Text}, keysAndArgs...)
+	args := append([]any{"EVAL", protocol.Scripts()[script].Text}, keysAndArgs...)
 	reply, _, err := w.node.Commander().Do(context.Background(), 0, args...)
 	if got := fmt.Sprint(reply); got != want || err != nil {
 		w.Errorf("%s%q: got %s, %v, want %s", script, keysAndArgs, got, err, want)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 )
 
 // engineWithoutRoutes returns an Engine whose probes have found no route. It panics if it starts a container.
@@ -45,7 +45,7 @@ func TestStartLocalFailsWithoutHostNetwork(t *testing.T) {
 
 func TestGreetDetectsAProxy(t *testing.T) {
 	server := listingServer(t)
-	for addr, want := range map[string]bool{server: true, pooltest.NewProxy(t, server).Addr(): false} {
+	for addr, want := range map[string]bool{server: true, protocoltest.NewProxy(t, server).Addr(): false} {
 		if direct, answers := greet(addr); direct != want || !answers {
 			t.Errorf("got direct %v and answers %v, want %v and true", direct, answers, want)
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
 	"github.com/redlatch/redlatch/pool/redigo"
@@ -124,15 +125,15 @@ type reportingNode struct {
 }
 
 type node interface {
-	pool.Listener
-	pool.Bounded
-	pool.Identified
-	pool.Idler
-	pool.Limited
-	pool.Sized
+	protocol.Listener
+	protocol.Bounded
+	protocol.Identified
+	protocol.Idler
+	protocol.Limited
+	protocol.Sized
 }
 
-func (n reportingNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (n reportingNode) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	a, err := n.node.Ask(ctx, req)
 	if req.Wait && (a.Resent || err != nil && !errors.Is(err, pool.ErrNotSent)) {
 		n.send(message{MayRemain: req.Value})

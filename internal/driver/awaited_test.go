@@ -9,6 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -92,8 +93,8 @@ func TestSlowAcquireSuspectsItsOwnKey(t *testing.T) {
 				time.Sleep(took)
 				return []any{int64(0), time.Hour.Milliseconds(), "v"}, false, nil
 			}
-			req := pool.Request{Op: pool.Acquire, Name: "n", Value: "v", Expiry: time.Hour, Explain: true, Reused: true}
-			if a, err := pool.NewRedis(l).Ask(t.Context(), req); (err != nil) != suspects || a.State == pool.Yes {
+			req := protocol.Request{Op: protocol.Acquire, Name: "n", Value: "v", Expiry: time.Hour, Explain: true, Reused: true}
+			if a, err := protocol.NewRedis(l).Ask(t.Context(), req); (err != nil) != suspects || a.State == protocol.Yes {
 				t.Errorf("after %v: got %v, %v, want an error: %v", took, a.State, err, suspects)
 			}
 		})

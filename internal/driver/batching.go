@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver/aside"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/reworded"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
@@ -17,11 +18,11 @@ import (
 
 // A Batcher is a client that can send several commands in one write.
 type Batcher interface {
-	pool.Subscriber
-	pool.Starter
+	protocol.Subscriber
+	protocol.Starter
 	Pause()
 	Paused() bool
-	HidesResends() bool // see [pool.Redis]; likewise ReadTimeout
+	HidesResends() bool // see [protocol.Redis]; likewise ReadTimeout
 	ReadTimeout() time.Duration
 
 	// DoAll sends the commands of a batch in one write, and returns one result for each command. The caller never
@@ -32,7 +33,7 @@ type Batcher interface {
 	DoAll(ctx context.Context, timeout time.Duration, commands []*Outgoing) []Result
 }
 
-// A Result is the result of one command. [pool.Commander] describes the possible errors.
+// A Result is the result of one command. [protocol.Commander] describes the possible errors.
 type Result struct {
 	Reply  any
 	Err    error
@@ -75,11 +76,11 @@ type batching struct {
 	next *batch // the batch that further calls join, or nil; guarded by mu
 }
 
-var _ pool.Starter = (*batching)(nil)
+var _ protocol.Starter = (*batching)(nil)
 
 // Batching returns a Commander that sends the commands of concurrent calls in batches. A call that is the only one in
 // progress goes directly to b.Do.
-func Batching(b Batcher, state *State) pool.Subscriber {
+func Batching(b Batcher, state *State) protocol.Subscriber {
 	return &batching{Batcher: b, state: state, slots: make(chan struct{}, maxBatches)}
 }
 
@@ -101,22 +102,22 @@ type batch struct {
 	late    bool     // the deadline has passed; written before done is closed
 }
 
-// Rehashes implements [pool.Rehasher]. There is no such method for [pool.Limited], because the number of connections
+// Rehashes implements [protocol.Rehasher]. There is no such method for [protocol.Limited], because the number of connections
 // does not limit the commands in batches.
 func (t *batching) Rehashes() bool {
-	r, ok := t.Batcher.(pool.Rehasher)
+	r, ok := t.Batcher.(protocol.Rehasher)
 	return ok && r.Rehashes()
 }
 
-// Detour implements [pool.Detourer]. A detour never joins a batch, which would take a single connection.
-func (t *batching) Detour() pool.Commander {
-	if d, ok := t.Batcher.(pool.Detourer); ok {
+// Detour implements [protocol.Detourer]. A detour never joins a batch, which would take a single connection.
+func (t *batching) Detour() protocol.Commander {
+	if d, ok := t.Batcher.(protocol.Detourer); ok {
 		return d.Detour()
 	}
 	return t.Batcher
 }
 
-// Do implements [pool.Commander].
+// Do implements [protocol.Commander].
 func (t *batching) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
 	defer t.calls.Add(-1)
 	if t.calls.Add(1) == 1 || timeout == 0 || ctx.Err() != nil || !batchable(ctx, args) {
@@ -125,8 +126,8 @@ func (t *batching) Do(ctx context.Context, timeout time.Duration, args ...any) (
 	return t.wait(ctx, t.join(ctx, timeout, args))
 }
 
-// Start implements [pool.Starter].
-func (t *batching) Start(ctx context.Context, timeout, wait time.Duration, args []any) (reply any, finish pool.Finish) {
+// Start implements [protocol.Starter].
+func (t *batching) Start(ctx context.Context, timeout, wait time.Duration, args []any) (reply any, finish protocol.Finish) {
 	if wait < briefWait || ctx.Err() != nil {
 		return nil, postpone(t.Do, timeout, args)
 	}
@@ -147,7 +148,7 @@ func (t *batching) Start(ctx context.Context, timeout, wait time.Duration, args 
 }
 
 // startInBatch implements Start for a command that joins a batch.
-func (t *batching) startInBatch(ctx context.Context, timeout time.Duration, args []any) (any, pool.Finish) {
+func (t *batching) startInBatch(ctx context.Context, timeout time.Duration, args []any) (any, protocol.Finish) {
 	m := t.join(ctx, timeout, args)
 	if done := ctx.Done(); done == nil {
 		<-m.batch.brief
@@ -218,7 +219,7 @@ func hidesReply(err error) bool {
 // explain converts the timeouts among the errors of a batch that is done.
 func (b *batch) explain(err error) error {
 	if b.late && !errors.As(err, new(*pool.ServerError)) {
-		return Because(err, pool.NoAnswer(b.timeout))
+		return Because(err, protocol.NoAnswer(b.timeout))
 	}
 	return OwnTimeout(err)
 }
@@ -305,7 +306,7 @@ func (t *batching) run(b *batch) {
 		return t.DoAll(b.ctx, left, b.commands), nil
 	}, func([]Result) {})
 	if err != nil {
-		results = slices.Repeat([]Result{{Err: pool.NoAnswer(b.timeout)}}, len(b.commands))
+		results = slices.Repeat([]Result{{Err: protocol.NoAnswer(b.timeout)}}, len(b.commands))
 	}
 	b.results, b.late = results, Ended(ctx)
 	close(b.done)

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -415,7 +416,7 @@ func TestMayAcquireUntilTheBatchReturns(t *testing.T) {
 			c := newBatchTest(t, &client{sent: make(chan struct{})})
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			defer cancel()
-			acquire := pool.Scripts()["acquire"].Hash
+			acquire := protocol.Scripts()["acquire"].Hash
 			c.batching.Do(ctx, time.Minute, "EVALSHA", acquire, int64(1), "name", "value")
 			time.Sleep(time.Hour)
 			during := c.batching.state.MayAcquire("value")

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -40,7 +41,7 @@ func (s *Sender) checkClosed(call *ClientCall, err error) error {
 		return err
 	}
 	if errors.Is(err, pool.ErrNotSent) {
-		return pool.NotSent(suspicion.err)
+		return protocol.NotSent(suspicion.err)
 	}
 	return Closed(suspicion.err)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -43,7 +44,7 @@ func TestDroppedServerIsABrokenConnection(t *testing.T) {
 }
 
 func TestDroppedServerBeforeSending(t *testing.T) {
-	failure := pool.NotSent(driver.ClientClosed(errClosing))
+	failure := protocol.NotSent(driver.ClientClosed(errClosing))
 	l := newLibrary(func(context.Context) (err error) {
 		err, failure = failure, nil
 		return err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -60,7 +61,7 @@ func (m *master) Subscribe(ctx context.Context, _ string, subscribed func(), mes
 }
 
 func listed(masters ...*master) driver.Masters {
-	return func(context.Context) (all []pool.Subscriber, _ error) {
+	return func(context.Context) (all []protocol.Subscriber, _ error) {
 		for _, m := range masters {
 			all = append(all, m)
 		}
@@ -76,7 +77,7 @@ func clusterNode(masters driver.Masters) *driver.Node {
 }
 
 var (
-	errDead   = pool.NotSent(errors.New("connection refused"))
+	errDead   = protocol.NotSent(errors.New("connection refused"))
 	errNoPerm = &pool.ServerError{Message: "NOPERM no permissions"}
 )
 
@@ -92,7 +93,7 @@ func TestClusterSubscription(t *testing.T) {
 		"healthy":  {30 * ms, nil, 30 * ms},
 		"dead":     {ms, errDead, 20 * ms},
 		"refusing": {30 * ms, errNoPerm, 30 * ms},
-		"replica":  {ms, pool.ErrNoNotifications, 20 * ms},
+		"replica":  {ms, protocol.ErrNoNotifications, 20 * ms},
 		"hung":     {time.Hour, nil, time.Second + 10*ms},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -158,19 +159,19 @@ func TestClusterWithoutSubscription(t *testing.T) {
 		want      error
 		permanent bool
 	}{
-		"all refuse":       {refusing(pool.ErrNoNotifications, errNoPerm, pool.ErrNoNotifications), errNoPerm, true},
-		"one is dead":      {refusing(errNoPerm, errDead, errNoPerm, pool.ErrNoNotifications), errDead, false},
+		"all refuse":       {refusing(protocol.ErrNoNotifications, errNoPerm, protocol.ErrNoNotifications), errNoPerm, true},
+		"one is dead":      {refusing(errNoPerm, errDead, errNoPerm, protocol.ErrNoNotifications), errDead, false},
 		"no masters":       {listed(), pool.ErrNotSent, false},
-		"the search fails": {func(context.Context) ([]pool.Subscriber, error) { return nil, errDead }, errDead, false},
-		"a mock":           {func(context.Context) ([]pool.Subscriber, error) { panic("unexpected call") }, pool.ErrNotSent, true},
-		"the search hangs": {func(context.Context) ([]pool.Subscriber, error) {
+		"the search fails": {func(context.Context) ([]protocol.Subscriber, error) { return nil, errDead }, errDead, false},
+		"a mock":           {func(context.Context) ([]protocol.Subscriber, error) { panic("unexpected call") }, pool.ErrNotSent, true},
+		"the search hangs": {func(context.Context) ([]protocol.Subscriber, error) {
 			time.Sleep(time.Minute)
 			return nil, errDead
 		}, pool.ErrNoAnswer, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			err := clusterNode(test.masters).Listen(t.Context(), "inbox", func() { t.Errorf("%s: up", name) }, nil)
-			if !errors.Is(err, test.want) || errors.Is(err, pool.ErrNoNotifications) != test.permanent {
+			if !errors.Is(err, test.want) || errors.Is(err, protocol.ErrNoNotifications) != test.permanent {
 				t.Errorf("%s: got %v, want %v, which matches ErrNoNotifications: %v", name, err, test.want, test.permanent)
 			}
 			time.Sleep(time.Minute)

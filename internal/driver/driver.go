@@ -23,30 +23,30 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver/aside"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
-// StartWithRecovery is like [pool.Redis.Start], and passes the error of a request to the node's [Recovery].
-func (n *Node) StartWithRecovery(ctx context.Context, req pool.Request, wait time.Duration) (pool.Answer, func(context.Context) (pool.Answer, error)) {
+// StartWithRecovery is like [protocol.Redis.Start], and passes the error of a request to the node's [Recovery].
+func (n *Node) StartWithRecovery(ctx context.Context, req protocol.Request, wait time.Duration) (protocol.Answer, func(context.Context) (protocol.Answer, error)) {
 	n.adapt(&req)
 	a, finish := n.Redis.Start(ctx, &req, wait)
 	if finish == nil {
 		return a, nil
 	}
-	return a, func(ctx context.Context) (pool.Answer, error) {
+	return a, func(ctx context.Context) (protocol.Answer, error) {
 		a, err := finish(ctx)
 		n.Recovery.observe(ctx, err)
 		return a, err
 	}
 }
 
-// A Sender implements the methods Do and Start of a [pool.Starter] for any client library. No library returns promptly
+// A Sender implements the methods Do and Start of a [protocol.Starter] for any client library. No library returns promptly
 // in all situations, so each command has its own goroutine. If the caller gives up, the command stays with the library.
 type Sender struct {
 	*State
 
 	// Send passes a command to the client library, after [Outgoing.Begin] has succeeded. It blocks for as long as the
-	// library does, and has the results of [pool.Commander.Do]. The Sender converts timeouts and context errors.
+	// library does, and has the results of [protocol.Commander.Do]. The Sender converts timeouts and context errors.
 	Send func(*ClientCall) (reply any, resent bool, err error)
 
 	// Pooled means that each command waits for a connection of its own, so that a cancellation affects no other command.
@@ -65,18 +65,18 @@ type Sender struct {
 	trusting bool // errors that blame a closed client are not checked
 }
 
-// Do implements [pool.Commander].
+// Do implements [protocol.Commander].
 func (s *Sender) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
 	if err := ctx.Err(); err != nil {
-		return nil, false, pool.NotSent(err)
+		return nil, false, protocol.NotSent(err)
 	}
 	c := s.newCall(ctx, timeout, args)
 	c.goroutine.Spawn(c.Began, (*clientTask)(c))
 	return c.finish(ctx)
 }
 
-// Start implements [pool.Starter]. It passes the command to a goroutine, and waits for a prompt reply.
-func (s *Sender) Start(ctx context.Context, timeout, wait time.Duration, args []any) (any, pool.Finish) {
+// Start implements [protocol.Starter]. It passes the command to a goroutine, and waits for a prompt reply.
+func (s *Sender) Start(ctx context.Context, timeout, wait time.Duration, args []any) (any, protocol.Finish) {
 	if ctx.Err() != nil {
 		return nil, postpone(s.Do, timeout, args)
 	}
@@ -104,7 +104,7 @@ func (s *Sender) newCall(ctx context.Context, timeout time.Duration, args []any)
 }
 
 // postpone returns the Finish function for a command that Start has not sent. The first argument is a method Do.
-func postpone(do func(context.Context, time.Duration, ...any) (any, bool, error), timeout time.Duration, args []any) pool.Finish {
+func postpone(do func(context.Context, time.Duration, ...any) (any, bool, error), timeout time.Duration, args []any) protocol.Finish {
 	start := time.Now()
 	return func(ctx context.Context) (any, bool, error) {
 		return do(ctx, max(timeout-time.Since(start), 1), args...)

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -37,7 +38,7 @@ func EndError(ctx context.Context, timeout time.Duration) error {
 	case Ended(ctx):
 		return context.DeadlineExceeded
 	}
-	return pool.NoAnswer(timeout)
+	return protocol.NoAnswer(timeout)
 }
 
 // Broken reports whether err means that the server has closed the connection. Use [Closed] to
@@ -104,7 +105,7 @@ func (e *closed) Is(target error) bool { return target == pool.ErrClosed }
 // Because replaces err by reason, but keeps the information that nothing was sent.
 func Because(err, reason error) error {
 	if errors.Is(err, pool.ErrNotSent) {
-		return pool.NotSent(reason)
+		return protocol.NotSent(reason)
 	}
 	return reason
 }

@@ -57,7 +57,7 @@ func methodSetOf(t reflect.Type) *methodSet {
 // function converts the results of MethodByName into a function, which is invalid if there is no such method.
 func function(m reflect.Method, _ bool) reflect.Value { return m.Func }
 
-// Prepare returns a function that sends a command through its method, and returns the reply as [pool.Commander]
+// Prepare returns a function that sends a command through its method, and returns the reply as [protocol.Commander]
 // describes it. If SetNX finds an existing key, the function returns the error null. Prepare returns nil if m is nil or
 // the command has no method.
 func (m *Methods) Prepare(ctx context.Context, args []any, null error) (send func() (any, error)) {

@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"github.com/redlatch/redlatch/internal/driver/role"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // An Outgoing is a command on its way to the client library. If its caller gives up before the driver has passed the
@@ -36,7 +36,7 @@ func (c *Outgoing) GiveUp(err error) error {
 	if c.begun {
 		return err
 	}
-	return pool.NotSent(err)
+	return protocol.NotSent(err)
 }
 
 // withdraw is called for an overtaken acquire. Like GiveUp, it makes later calls of Begin fail.

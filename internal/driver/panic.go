@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // Redsync calls only a few methods of a client, so a program's client can lack all others. A wrapper that embeds a nil
@@ -28,7 +28,7 @@ func Try(call func()) (returned bool) {
 	return true
 }
 
-// RecoverUnimplemented turns a panic into an error that matches [pool.ErrNoNotifications] and [pool.ErrUnsupported]. It
+// RecoverUnimplemented turns a panic into an error that matches [protocol.ErrNoNotifications] and [protocol.ErrUnsupported]. It
 // must be deferred.
 func RecoverUnimplemented(err *error) {
 	if r := recover(); r != nil {
@@ -40,8 +40,10 @@ func RecoverUnimplemented(err *error) {
 type unimplemented string
 
 func (u unimplemented) Error() string { return "the client has panicked: " + string(u) }
-func (unimplemented) Unwrap() []error { return []error{pool.ErrNoNotifications, pool.ErrUnsupported} }
+func (unimplemented) Unwrap() []error {
+	return []error{protocol.ErrNoNotifications, protocol.ErrUnsupported}
+}
 
 // ErrNoBatch is the result that a [Batcher] reports for each command if its client lacks the methods for batches. The
 // command is then sent on its own.
-var ErrNoBatch = pool.NotSent(Closed(errors.New("the client has panicked in a batch")))
+var ErrNoBatch = protocol.NotSent(Closed(errors.New("the client has panicked in a batch")))

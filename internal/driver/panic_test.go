@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -38,10 +39,10 @@ func TestReloadThatPanics(t *testing.T) {
 		var r driver.Recovery
 		r.Use(hollow{})
 		r.Share(new(driver.State))
-		a, err := r.Ask(t.Context(), pool.Request{Detour: true}, func(context.Context, pool.Request) (pool.Answer, error) {
-			return pool.Answer{State: pool.Yes}, nil
+		a, err := r.Ask(t.Context(), protocol.Request{Detour: true}, func(context.Context, protocol.Request) (protocol.Answer, error) {
+			return protocol.Answer{State: protocol.Yes}, nil
 		})
-		if a.State != pool.Yes || err != nil {
+		if a.State != protocol.Yes || err != nil {
 			t.Errorf("got %v, %v, want Yes", a.State, err)
 		}
 	})
@@ -55,8 +56,8 @@ func TestTrialThatPanicsFindsNoObstacle(t *testing.T) {
 }
 
 func TestShardsThatPanicAreUnsupported(t *testing.T) {
-	_, err := driver.Shards(t.Context(), 0, func(context.Context) ([]pool.Commander, error) { panic("no Nodes") })
-	if want := "the client has panicked: no Nodes"; !errors.Is(err, pool.ErrUnsupported) || err.Error() != want {
+	_, err := driver.Shards(t.Context(), 0, func(context.Context) ([]protocol.Commander, error) { panic("no Nodes") })
+	if want := "the client has panicked: no Nodes"; !errors.Is(err, protocol.ErrUnsupported) || err.Error() != want {
 		t.Errorf("got %v, want ErrUnsupported with the text %q", err, want)
 	}
 }
@@ -75,7 +76,7 @@ func TestSubscriptionThatPanics(t *testing.T) {
 		dial time.Duration
 		want error
 	}{
-		"Receive":        {struct{ driver.PubSubConn }{}, 0, pool.ErrNoNotifications},
+		"Receive":        {struct{ driver.PubSubConn }{}, 0, protocol.ErrNoNotifications},
 		"Ping and Close": {mute{}, 0, pool.ErrClosed},
 		"a late Close":   {mute{}, time.Hour, context.DeadlineExceeded},
 	} {

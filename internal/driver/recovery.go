@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -16,7 +17,7 @@ const reloadPause = time.Second
 // keep dialling a dead master for a minute. After Use and Share, a Recovery is safe for concurrent use.
 type Recovery struct {
 	Reload   func(context.Context) // nil unless the client is a cluster client of go-redis
-	PoolSize int                   // see [pool.Sized]
+	PoolSize int                   // see [protocol.Sized]
 
 	state *State
 }
@@ -37,7 +38,7 @@ func (r *Recovery) Use(clients ...any) {
 func (r *Recovery) Share(s *State) { r.state = s }
 
 // Ask passes req to the given function, which is the Ask method of a pool.
-func (r *Recovery) Ask(ctx context.Context, req pool.Request, ask func(context.Context, pool.Request) (pool.Answer, error)) (pool.Answer, error) {
+func (r *Recovery) Ask(ctx context.Context, req protocol.Request, ask func(context.Context, protocol.Request) (protocol.Answer, error)) (protocol.Answer, error) {
 	if req.Detour { // the server is silent
 		r.reload(ctx)
 	}

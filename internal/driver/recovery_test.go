@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -22,8 +23,8 @@ func TestRecoveryReloadsAtALimitedRate(t *testing.T) {
 		"a refusal":        {&pool.ServerError{Message: "NOPERM"}, false, 0},
 		"a cancelled call": {context.Canceled, false, 0},
 		"a silent master":  {nil, true, 10},
-		"a dead master":    {pool.NotSent(syscall.ECONNREFUSED), false, 10},
-		"a timeout":        {pool.NoAnswer(time.Second), false, 10},
+		"a dead master":    {protocol.NotSent(syscall.ECONNREFUSED), false, 10},
+		"a timeout":        {protocol.NoAnswer(time.Second), false, 10},
 		"a cut-off master": {&pool.ServerError{Message: "CLUSTERDOWN The cluster is down"}, false, 10},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -31,8 +32,8 @@ func TestRecoveryReloadsAtALimitedRate(t *testing.T) {
 			r := driver.Recovery{Reload: func(context.Context) { reloads.Add(1) }}
 			r.Share(new(driver.State))
 			for range 1400 {
-				r.Ask(t.Context(), pool.Request{Detour: test.detour}, func(context.Context, pool.Request) (pool.Answer, error) {
-					return pool.Answer{}, test.err
+				r.Ask(t.Context(), protocol.Request{Detour: test.detour}, func(context.Context, protocol.Request) (protocol.Answer, error) {
+					return protocol.Answer{}, test.err
 				})
 				time.Sleep(7 * time.Millisecond)
 			}
@@ -50,7 +51,7 @@ type deadMaster struct{}
 func (deadMaster) Idle() int { return 0 }
 
 func (deadMaster) Do(context.Context, time.Duration, ...any) (any, bool, error) {
-	return nil, false, pool.NotSent(syscall.ECONNREFUSED)
+	return nil, false, protocol.NotSent(syscall.ECONNREFUSED)
 }
 
 func TestVisitOfTheGuardReloadsSlots(t *testing.T) {

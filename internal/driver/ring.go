@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A Ring of go-redis gives up a server after three failed pings, and sends the keys of that server to the others. Each client
@@ -65,7 +65,7 @@ func (r Rings) AtHome(ctx context.Context, req RingRequest) error {
 	before := r.layouts()
 	keys, err := before.locate(ctx, req)
 	if err != nil && !req.Releases {
-		return pool.NotSent(err)
+		return protocol.NotSent(err)
 	}
 	req.Send() // a release also goes to a substitute, where a retry of the Ring may have set the key
 	if err != nil {

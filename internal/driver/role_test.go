@@ -5,11 +5,11 @@ import (
 
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/driver/role"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 func TestEachScriptHasItsRole(t *testing.T) {
-	scripts := pool.Scripts()
+	scripts := protocol.Scripts()
 	for want, names := range map[role.Role][]string{
 		role.Acquires: {
 			"acquire", "wait", "claim", "join+wait", "vote+acquire", "vote+wait", "counterttl+vote+acquire", "counterttl+vote+wait",

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -26,14 +27,14 @@ func newLibrary(send func(ctx context.Context) error) *library {
 	}}}
 }
 
-func (l *library) ask(ctx context.Context, op pool.Op, timeout time.Duration) error {
-	req := pool.Request{Op: op, Name: "n", Value: "v", Expiry: time.Hour, Timeout: timeout}
+func (l *library) ask(ctx context.Context, op protocol.Op, timeout time.Duration) error {
+	req := protocol.Request{Op: op, Name: "n", Value: "v", Expiry: time.Hour, Timeout: timeout}
 	_, err := driver.NewNode(l, l, l.State, l).Ask(ctx, req)
 	return err
 }
 
 func TestMayAcquireUntilTheLibraryReturns(t *testing.T) {
-	for op, want := range map[pool.Op]bool{pool.Acquire: true, pool.Extend: false, pool.Release: false} {
+	for op, want := range map[protocol.Op]bool{protocol.Acquire: true, protocol.Extend: false, protocol.Release: false} {
 		synctest.Test(t, func(t *testing.T) {
 			l := newLibrary(func(context.Context) error {
 				time.Sleep(time.Minute)
@@ -69,7 +70,7 @@ func TestDerivedContext(t *testing.T) {
 				<-ctx.Done()
 				ended <- ctx.Err()
 				return ctx.Err()
-			}).ask(ctx, pool.Check, time.Minute)
+			}).ask(ctx, protocol.Check, time.Minute)
 			if got, after := <-ended, min(cancelAfter, time.Minute); got != want || time.Since(start) != after {
 				t.Errorf("got %v after %v, want %v after %v", got, time.Since(start), want, after)
 			}
@@ -95,7 +96,7 @@ func TestPause(t *testing.T) {
 			})
 			const calls = 10
 			for range calls {
-				l.ask(t.Context(), pool.Check, time.Second)
+				l.ask(t.Context(), protocol.Check, time.Second)
 				time.Sleep(time.Second)
 			}
 			if got, want := sent.Load(), calls+17*test.rounds; got != want {

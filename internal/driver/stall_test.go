@@ -12,6 +12,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/driver/role"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -19,7 +20,7 @@ import (
 func TestQueueLimit(t *testing.T) {
 	waitsForConnection := func(ctx context.Context) error {
 		<-ctx.Done()
-		return pool.NotSent(ctx.Err())
+		return protocol.NotSent(ctx.Err())
 	}
 	waitsForReply := func(ctx context.Context) error {
 		ctx.(*driver.Context).OnGivenUp(func() { t.Error("the driver has given up a command that has a connection") })
@@ -39,7 +40,7 @@ func TestQueueLimit(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			l, start := newLibrary(test.send), time.Now()
 			l.Pooled = test.pooled
-			err := l.ask(scope.WithQueueLimit(t.Context(), time.Second), pool.Acquire, time.Minute)
+			err := l.ask(scope.WithQueueLimit(t.Context(), time.Second), protocol.Acquire, time.Minute)
 			if !errors.Is(err, test.want) || time.Since(start) != test.after {
 				t.Errorf("%s: got %v after %v, want %v after %v", name, err, time.Since(start), test.want, test.after)
 			}
@@ -59,7 +60,7 @@ func TestQueueLimitSparesAConnectedCommand(t *testing.T) {
 			time.Sleep(time.Second)
 			return "OK", false, call.Context.Err()
 		}
-		if err := l.ask(scope.WithQueueLimit(t.Context(), time.Second), pool.Acquire, time.Minute); err != nil {
+		if err := l.ask(scope.WithQueueLimit(t.Context(), time.Second), protocol.Acquire, time.Minute); err != nil {
 			t.Errorf("got %v, want the reply", err)
 		}
 	})

@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver/role"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/shared"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // A State contains all that the drivers remember about one client. All pools with the same connections share it, because
 // a program can create a pool for each request. A State points to its client only for a limited time.
 type State struct {
-	Refusals pool.Refusals
+	Refusals protocol.Refusals
 	Replied  atomic.Bool // the server has replied since the client was created, or last failed to connect
 	Trial    Trial       // finds out where a new connection leads
 	Spares   Spares
@@ -33,7 +33,7 @@ var states shared.Map[State]
 // StateOf returns the State for a result of [SharedClient].
 func StateOf(sharedClient any) *State { return states.Of(sharedClient) }
 
-// SharedClient implements [pool.Sharer] for a client. The second argument contains the clients that [Unwrap] has found
+// SharedClient implements [protocol.Sharer] for a client. The second argument contains the clients that [Unwrap] has found
 // in it. Unless there is exactly one, SharedClient returns the client itself.
 func SharedClient(client any, own []any) any {
 	if len(own) > 1 {

@@ -10,6 +10,7 @@ import (
 	"weak"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -40,7 +41,7 @@ func TestNodesShareTheRecovery(t *testing.T) {
 		for i := range nodes {
 			n := client.node()
 			n.Recovery.Reload = func(context.Context) { reloads.Add(1) }
-			go n.Ask(t.Context(), pool.Request{Op: pool.Check, Name: "n", Value: "v", Timeout: time.Second, Detour: i%2 == 0})
+			go n.Ask(t.Context(), protocol.Request{Op: protocol.Check, Name: "n", Value: "v", Timeout: time.Second, Detour: i%2 == 0})
 		}
 		time.Sleep(time.Minute)
 		if reloads.Load() != 1 || commands.Load() != nodes {
@@ -61,8 +62,8 @@ func TestNodesShareRefusals(t *testing.T) {
 			return int64(1), nil
 		}}
 		for range 10 {
-			release := pool.Request{Op: pool.Release, Name: "n", Value: "v", HandOver: true}
-			if a, err := client.node().Ask(t.Context(), release); a.State != pool.Yes {
+			release := protocol.Request{Op: protocol.Release, Name: "n", Value: "v", HandOver: true}
+			if a, err := client.node().Ask(t.Context(), release); a.State != protocol.Yes {
 				t.Fatalf("got %v, %v", a.State, err)
 			}
 		}
@@ -74,7 +75,7 @@ func TestNodesShareRefusals(t *testing.T) {
 
 func TestStateKeepsNoClientAlive(t *testing.T) {
 	client := &funcClient{func(context.Context, []any) (any, error) { return "OK", nil }}
-	client.node().Ask(t.Context(), pool.Request{Op: pool.Acquire, Name: "n", Value: "v", Expiry: time.Second})
+	client.node().Ask(t.Context(), protocol.Request{Op: protocol.Acquire, Name: "n", Value: "v", Expiry: time.Second})
 	left := weak.Make(client)
 	runtime.GC()
 	if left.Value() != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver/aside"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -38,12 +39,12 @@ const (
 
 var errUnresponsive = fmt.Errorf("%w: the server has not replied for %v", pool.ErrClosed, unresponsiveAfter)
 
-// Subscribe implements [pool.Subscriber] on the connection that the "open" function returns. That function might ignore
+// Subscribe implements [protocol.Subscriber] on the connection that the "open" function returns. That function might ignore
 // ctx, so Subscribe runs it with [aside.Run]. The "explain" function converts connection errors into the
 // errors that package pool defines.
 func Subscribe(ctx context.Context, open func() (PubSubConn, error), explain func(error) error, subscribed func(), message func(string)) error {
 	if err := ctx.Err(); err != nil {
-		return pool.NotSent(err)
+		return protocol.NotSent(err)
 	}
 	conn, err := aside.Run(ctx, func() (_ PubSubConn, err error) {
 		defer RecoverUnimplemented(&err)
@@ -55,9 +56,9 @@ func Subscribe(ctx context.Context, open func() (PubSubConn, error), explain fun
 	})
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return pool.NotSent(ctx.Err())
+		return protocol.NotSent(ctx.Err())
 	case err != nil:
-		return pool.NotSent(err)
+		return protocol.NotSent(err)
 	}
 	alive, cancel := context.WithCancel(ctx)
 	var goroutines sync.WaitGroup

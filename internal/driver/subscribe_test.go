@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -122,8 +123,8 @@ func TestSubscribeWithinTheContext(t *testing.T) {
 			t.Errorf("the connection was closed after %v", took)
 		}
 
-		none := func() (driver.PubSubConn, error) { return nil, pool.ErrNoNotifications }
-		if _, err := subscribe(t.Context(), none); !errors.Is(err, pool.ErrNoNotifications) || !errors.Is(err, pool.ErrNotSent) {
+		none := func() (driver.PubSubConn, error) { return nil, protocol.ErrNoNotifications }
+		if _, err := subscribe(t.Context(), none); !errors.Is(err, protocol.ErrNoNotifications) || !errors.Is(err, pool.ErrNotSent) {
 			t.Errorf("got %v", err)
 		}
 		if _, err := subscribe(ctx, opened(nil)); !errors.Is(err, context.DeadlineExceeded) {

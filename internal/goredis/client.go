@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/redlatch/redlatch/internal/driver"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A Client describes a client of one version of go-redis.
@@ -45,7 +45,7 @@ type Client struct {
 	Cluster bool
 
 	CancelCloses bool // see [driver.Sender]
-	Connections  int  // see [pool.Limited]
+	Connections  int  // see [protocol.Limited]
 
 	// Dial opens a connection to the only server, and closes it again. Connected reports whether the client has a
 	// connection. Dial may be nil.
@@ -73,12 +73,12 @@ type Command interface {
 type Result interface{ Result() (any, error) }
 
 // masters implements [driver.Masters].
-func (c Client) masters(ctx context.Context) ([]pool.Subscriber, error) {
+func (c Client) masters(ctx context.Context) ([]protocol.Subscriber, error) {
 	clients, err := c.Masters(ctx)
 	if err != nil {
 		return nil, c.commander().explain(1, err)
 	}
-	masters := make([]pool.Subscriber, len(clients))
+	masters := make([]protocol.Subscriber, len(clients))
 	for i, master := range clients {
 		masters[i] = master.commander()
 	}

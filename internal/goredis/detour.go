@@ -2,7 +2,7 @@ package goredis
 
 import (
 	"github.com/redlatch/redlatch/internal/driver"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A detour sends the commands that look for a working connection. They do not wait behind a pipeline of an AutoPipeliner.
@@ -11,14 +11,14 @@ type detour struct {
 	commander *commander
 }
 
-// Detour implements [pool.Detourer].
-func (c *commander) Detour() pool.Commander {
+// Detour implements [protocol.Detourer].
+func (c *commander) Detour() protocol.Commander {
 	d := &detour{c.Sender, c}
 	d.Send = c.atHome(c.sendAlone)
 	return d
 }
 
-// Idle implements [pool.Commander].
+// Idle implements [protocol.Commander].
 func (d *detour) Idle() int { return d.commander.Idle() }
 
 // sendAlone sends a command outside the pipelines of an AutoPipeliner.

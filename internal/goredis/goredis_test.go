@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -80,7 +81,7 @@ var (
 )
 
 func scriptCommand(name string, args ...any) []any {
-	return append([]any{"EVALSHA", pool.Scripts()[name].Hash, int64(1), "name"}, args...)
+	return append([]any{"EVALSHA", protocol.Scripts()[name].Hash, int64(1), "name"}, args...)
 }
 
 func TestResent(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/redlatch/redlatch/internal/driver"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // While a Redis Cluster moves a slot, it refuses commands with several keys with TRYAGAIN. If that is the first reply of a
@@ -26,7 +26,7 @@ func (c *commander) sendPipelined(call *driver.ClientCall) (reply any, resent bo
 	return c.callClient(call, c.client.Pipelined(&call.Context, args), nil)
 }
 
-var handover = pool.Scripts()["handover"]
+var handover = protocol.Scripts()["handover"]
 
 // withOneKey returns a [conventional] release in the form with a single key: see uncontended.lua. It returns other commands
 // unchanged. That includes a release that also leaves the queue, because its caller must learn whether it has.

@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 func TestPipelinesOfAClusterReceiveOneKey(t *testing.T) {
 	release := func(flags string) []any {
 		return []any{"EVALSHA", handover.Hash, int64(2), "a", "a:redlatch:{a}:queue", "value", flags, "inbox", "next"}
 	}
-	wait := []any{"EVALSHA", pool.Scripts()["wait"].Hash, int64(2), "a", "a:redlatch:{a}:queue", "value", "1000", "", "0"}
+	wait := []any{"EVALSHA", protocol.Scripts()["wait"].Hash, int64(2), "a", "a:redlatch:{a}:queue", "value", "1000", "", "0"}
 	for _, c := range []struct {
 		args []any
 		want string // the command in the pipeline, or "" if it bypasses the pipeline

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -54,7 +55,7 @@ func TestOnlyCommandsOfRedsyncPanic(t *testing.T) {
 	others := [][]any{{"TIME"}, {"INFO"}, {"CONFIG", "GET", "save"}, {"PUBLISH", "inbox", ""}, driver.EmptyWrite(set)}
 	for _, args := range others {
 		_, _, err := c.Do(t.Context(), 0, args...)
-		if !errors.Is(err, pool.ErrUnsupported) || !errors.Is(err, pool.ErrNoNotifications) {
+		if !errors.Is(err, protocol.ErrUnsupported) || !errors.Is(err, protocol.ErrNoNotifications) {
 			t.Errorf("%v: got %v, want ErrUnsupported and ErrNoNotifications", args, err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/redlatch/redlatch/internal/lock/restart"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -18,11 +19,11 @@ import (
 // feature that the request requires, such as a fencing token.
 var ErrNoVote = errors.New("the vote of this server does not count")
 
-// UnwritableAcquire stands for an acquire whose answer has [pool.Answer.Unwritable]. No request has this operation.
-const UnwritableAcquire pool.Op = math.MaxUint8
+// UnwritableAcquire stands for an acquire whose answer has [protocol.Answer.Unwritable]. No request has this operation.
+const UnwritableAcquire protocol.Op = math.MaxUint8
 
 // Served returns the operation to record if a server's answer to op is a.
-func Served(op pool.Op, a pool.Answer) pool.Op {
+func Served(op protocol.Op, a protocol.Answer) protocol.Op {
 	if a.Unwritable {
 		return UnwritableAcquire
 	}
@@ -34,9 +35,9 @@ type State struct {
 	failing atomic.Bool // err is not nil; written under mu
 
 	mu       sync.Mutex
-	err      error   // the latest failure; nil if the server works; guarded by mu
-	op       pool.Op // the operation that has led to err; guarded by mu
-	acquired bool    // the server has served an acquire since err; guarded by mu
+	err      error       // the latest failure; nil if the server works; guarded by mu
+	op       protocol.Op // the operation that has led to err; guarded by mu
+	acquired bool        // the server has served an acquire since err; guarded by mu
 }
 
 // Failing reports whether the server fails.
@@ -53,7 +54,7 @@ func (s *State) Failure() error {
 }
 
 // Record records the result of op. The error is nil if the server has served the request.
-func (s *State) Record(op pool.Op, err error) {
+func (s *State) Record(op protocol.Op, err error) {
 	if err == nil && !s.Failing() {
 		return
 	}
@@ -66,7 +67,7 @@ func (s *State) Record(op pool.Op, err error) {
 		s.acquired = false
 	case s.showsRecovery(op):
 		s.err = nil
-	case op == pool.Acquire:
+	case op == protocol.Acquire:
 		s.acquired = true
 	}
 	s.failing.Store(s.err != nil)
@@ -74,15 +75,15 @@ func (s *State) Record(op pool.Op, err error) {
 
 // showsRecovery reports whether a served operation ends the failure. Not every operation does: a full server refuses
 // acquires, but serves releases. The caller holds mu.
-func (s *State) showsRecovery(served pool.Op) bool {
+func (s *State) showsRecovery(served protocol.Op) bool {
 	switch pause := restart.PauseOf(s.err); {
 	case pause != nil: // other calls can have a shorter pause, or none
 		return pause.Rest() == 0
 	case served == s.op, StopsEverything(s.err):
 		return true
-	case served == pool.Release:
+	case served == protocol.Release:
 		return s.acquired // a whole turn has worked, and the program might never repeat the refused operation
-	case served == pool.Check, served == UnwritableAcquire: // they write nothing
+	case served == protocol.Check, served == UnwritableAcquire: // they write nothing
 		return false
 	}
 	return stopsWrites(s.err)

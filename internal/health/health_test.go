@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/redlatch/redlatch/internal/health"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -11,23 +12,23 @@ import (
 func TestRecovery(t *testing.T) {
 	reply := func(text string) error { return &pool.ServerError{Message: text} }
 	for _, c := range []struct {
-		failed pool.Op
+		failed protocol.Op
 		err    error
-		served []pool.Op
+		served []protocol.Op
 	}{
-		{pool.Extend, pool.ErrNoAnswer, []pool.Op{pool.Check}},
-		{pool.Extend, reply("LOADING"), []pool.Op{pool.Release}},
-		{pool.Extend, reply("NOREPLICAS"), []pool.Op{pool.Check, pool.Release, pool.Acquire}},
-		{pool.Release, reply("READONLY"), []pool.Op{pool.Acquire}},
-		{pool.Acquire, reply("MISCONF"), []pool.Op{pool.Extend}},
-		{pool.Extend, reply("ERR upstream failure"), []pool.Op{pool.Release, pool.Acquire, pool.Release}},
-		{pool.Check, reply("NOPERM"), []pool.Op{pool.Acquire, pool.Release}},
-		{pool.Release, reply("NOPERM"), []pool.Op{pool.Acquire, pool.Acquire, pool.Release}},
-		{pool.Acquire, reply("OOM"), []pool.Op{pool.Extend, pool.Release, pool.Acquire}},
-		{pool.Acquire, reply("OOM"), []pool.Op{health.UnwritableAcquire, pool.Release, pool.Acquire}},
-		{pool.Extend, reply("MISCONF"), []pool.Op{health.UnwritableAcquire, pool.Extend}},
-		{pool.Acquire, pool.ErrNoAnswer, []pool.Op{health.UnwritableAcquire}},
-		{pool.Acquire, health.ErrNoVote, []pool.Op{pool.Extend, pool.Release, pool.Acquire}},
+		{protocol.Extend, pool.ErrNoAnswer, []protocol.Op{protocol.Check}},
+		{protocol.Extend, reply("LOADING"), []protocol.Op{protocol.Release}},
+		{protocol.Extend, reply("NOREPLICAS"), []protocol.Op{protocol.Check, protocol.Release, protocol.Acquire}},
+		{protocol.Release, reply("READONLY"), []protocol.Op{protocol.Acquire}},
+		{protocol.Acquire, reply("MISCONF"), []protocol.Op{protocol.Extend}},
+		{protocol.Extend, reply("ERR upstream failure"), []protocol.Op{protocol.Release, protocol.Acquire, protocol.Release}},
+		{protocol.Check, reply("NOPERM"), []protocol.Op{protocol.Acquire, protocol.Release}},
+		{protocol.Release, reply("NOPERM"), []protocol.Op{protocol.Acquire, protocol.Acquire, protocol.Release}},
+		{protocol.Acquire, reply("OOM"), []protocol.Op{protocol.Extend, protocol.Release, protocol.Acquire}},
+		{protocol.Acquire, reply("OOM"), []protocol.Op{health.UnwritableAcquire, protocol.Release, protocol.Acquire}},
+		{protocol.Extend, reply("MISCONF"), []protocol.Op{health.UnwritableAcquire, protocol.Extend}},
+		{protocol.Acquire, pool.ErrNoAnswer, []protocol.Op{health.UnwritableAcquire}},
+		{protocol.Acquire, health.ErrNoVote, []protocol.Op{protocol.Extend, protocol.Release, protocol.Acquire}},
 	} {
 		var s health.State
 		for range 2 { // the first failure must not affect the second

@@ -60,7 +60,7 @@ func (s Style) Error(err error) string {
 	return display.Sentence(strings.TrimRight(text, " "))
 }
 
-// Advice returns the remedy for the error of a server, or "". The argument own is the result of pool.Remedy.
+// Advice returns the remedy for the error of a server, or "". The argument own is the result of protocol.Remedy.
 func (s Style) Advice(err error, own string) string {
 	if s.Remedy != nil {
 		return s.Remedy(err)

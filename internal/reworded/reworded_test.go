@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/reworded"
-	"github.com/redlatch/redlatch/pool"
 )
 
 func TestRewordedReplies(t *testing.T) {
@@ -36,7 +36,7 @@ func FuzzPrintedNameIsNoReply(f *testing.F) {
 	for _, name := range []string{"NOPERM", "a:NOSCRIPT No matching script.", "redis: nil", "ACL failure in script"} {
 		f.Add(name)
 	}
-	for _, script := range pool.Scripts() {
+	for _, script := range protocol.Scripts() {
 		f.Add(script.Text)
 	}
 	f.Fuzz(func(t *testing.T, name string) {

@@ -6,6 +6,7 @@ import (
 	"reflect"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -18,7 +19,7 @@ func Wrapped(adapter any) bool {
 	return driver.MethodsOf(adapter) != nil
 }
 
-var errNoClient = fmt.Errorf("%w: the method Client of the adapter returns no client", pool.ErrUnsupported)
+var errNoClient = fmt.Errorf("%w: the method Client of the adapter returns no client", protocol.ErrUnsupported)
 
 // Through returns a node that calls the methods of a [Wrapped] adapter, as redsync does. For subscriptions and for
 // commands without a method, it uses the client of node, which must come from [NewNode]. If node is nil, waiting calls

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -17,8 +18,8 @@ type detour struct {
 	commander *commander
 }
 
-// Detour implements [pool.Detourer].
-func (c *commander) Detour() pool.Commander {
+// Detour implements [protocol.Detourer].
+func (c *commander) Detour() protocol.Commander {
 	d := &detour{c.Sender, c}
 	if c.client.DoBlocking != nil && !c.client.wrapped {
 		d.Send = d.send
@@ -26,18 +27,18 @@ func (c *commander) Detour() pool.Commander {
 	return d
 }
 
-// Idle implements [pool.Commander]. Connections of detours are closed before a gateway would drop them.
+// Idle implements [protocol.Commander]. Connections of detours are closed before a gateway would drop them.
 func (d *detour) Idle() int { return 0 }
 
 // send implements [driver.Sender.Send].
 func (d *detour) send(call *driver.ClientCall) (reply any, resent bool, err error) {
 	if !d.Spares.Take(&call.Context) {
-		return nil, false, pool.NotSent(context.Canceled)
+		return nil, false, protocol.NotSent(context.Canceled)
 	}
 	free := sync.OnceFunc(d.Spares.Free)
 	defer free()
 	if !call.Begin() {
-		return nil, false, pool.NotSent(context.Canceled)
+		return nil, false, protocol.NotSent(context.Canceled)
 	}
 	values, closing := context.WithoutCancel(&call.Context), noOp(call.Args)
 	ctx, cancel := context.WithCancel(values)

@@ -7,6 +7,7 @@ import (
 	"regexp"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -30,7 +31,7 @@ func (c *commander) explain(once bool, err error) error {
 	case refused != nil:
 		return driver.Refusal(replyText(refused), err)
 	case driver.DialFailed(err) && once && !errors.Is(err, context.Canceled):
-		return pool.NotSent(err)
+		return protocol.NotSent(err)
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		// The context error comes from another call that was using or dialling the same connection. Unless our own caller
 		// has given up, a retry can succeed.

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/redlatch/redlatch/internal/driver"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A Client describes a client of either library.
@@ -63,7 +63,7 @@ func NewBatchingNode(c Client) *driver.Node {
 }
 
 // node returns a node that sends its commands through front, which is c or passes them to c.
-func (c *commander) node(front pool.Commander) *driver.Node {
+func (c *commander) node(front protocol.Commander) *driver.Node {
 	n := driver.NewNode(c.client.ID, c.shared, c.State, front)
 	n.Known = len(c.client.Own) > 0
 	n.Client.Multiplexes = true
@@ -77,15 +77,15 @@ func (c *commander) node(front pool.Commander) *driver.Node {
 type commander struct {
 	driver.Sender
 	client Client
-	shared any // see [pool.Sharer]
+	shared any // see [protocol.Sharer]
 
 	uncounted   atomic.Bool // the client may have sent an acquire more than once
 	clusterNode bool        // the server is a master or a replica of a Redis Cluster
 }
 
 var (
-	_ driver.Batcher = (*commander)(nil)
-	_ pool.Detourer  = (*commander)(nil)
+	_ driver.Batcher    = (*commander)(nil)
+	_ protocol.Detourer = (*commander)(nil)
 )
 
 func newCommander(client Client) *commander {
@@ -101,7 +101,7 @@ func (c *commander) HidesResends() bool { return c.uncounted.Load() }
 // PipelineMultiplex can increase that number, but the client detects most closed connections by itself.
 const usualConnections = 4
 
-// Idle implements [pool.Commander]. Clients do not report their number of connections, so Idle assumes the default.
+// Idle implements [protocol.Commander]. Clients do not report their number of connections, so Idle assumes the default.
 func (c *commander) Idle() int { return usualConnections }
 
 // Words splits a command into the words before the key, the key, and the words after the key. In a Redis Cluster, the

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -100,7 +101,7 @@ func TestPartialAdapter(t *testing.T) {
 		if got, _, err := c.Do(t.Context(), 0, acquire...); got != "OK" {
 			t.Errorf("%s: got %v, %v, want OK", name, got, err)
 		}
-		if _, _, err := c.Do(t.Context(), 0, "INFO"); !errors.Is(err, pool.ErrUnsupported) {
+		if _, _, err := c.Do(t.Context(), 0, "INFO"); !errors.Is(err, protocol.ErrUnsupported) {
 			t.Errorf("%s: INFO: got %v, want ErrUnsupported", name, err)
 		}
 		call := &driver.ClientCall{Outgoing: driver.Outgoing{Args: []any{"EVAL", "return 0", int64(0)}}}

@@ -11,26 +11,26 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
-var _ pool.Sharded = (*commander)(nil)
+var _ protocol.Sharded = (*commander)(nil)
 
-// Shards implements [pool.Sharded]. A cluster client does not reveal which of its servers are masters. Shards therefore
+// Shards implements [protocol.Sharded]. A cluster client does not reveal which of its servers are masters. Shards therefore
 // asks all servers, and uses the first answer, so that a dead replica does no harm.
-func (c *commander) Shards(ctx context.Context, timeout time.Duration) ([]pool.Commander, error) {
+func (c *commander) Shards(ctx context.Context, timeout time.Duration) ([]protocol.Commander, error) {
 	switch {
 	case c.client.Servers == nil && c.client.Cluster:
-		return nil, fmt.Errorf("%w: this driver cannot name the masters of a Redis Cluster: use a client that no wrapper hides", pool.ErrUnsupported)
+		return nil, fmt.Errorf("%w: this driver cannot name the masters of a Redis Cluster: use a client that no wrapper hides", protocol.ErrUnsupported)
 	case c.client.Servers == nil:
 		return nil, nil
 	}
-	return driver.Shards(ctx, timeout, func(ctx context.Context) (_ []pool.Commander, err error) {
+	return driver.Shards(ctx, timeout, func(ctx context.Context) (_ []protocol.Commander, err error) {
 		type result struct {
-			masters []pool.Commander
+			masters []protocol.Commander
 			err     error
 		}
-		servers := make(map[string]pool.Commander)
+		servers := make(map[string]protocol.Commander)
 		for address, client := range c.client.Servers() {
 			server := newCommander(client)
 			server.Whole = &c.Sender
@@ -54,13 +54,13 @@ func (c *commander) Shards(ctx context.Context, timeout time.Duration) ([]pool.C
 }
 
 // askForMasters returns those servers that have slots, according to the server with the given address.
-func askForMasters(ctx context.Context, servers map[string]pool.Commander, asked string) ([]pool.Commander, error) {
+func askForMasters(ctx context.Context, servers map[string]protocol.Commander, asked string) ([]protocol.Commander, error) {
 	reply, _, err := servers[asked].Do(ctx, 0, "CLUSTER", "SLOTS")
 	if err != nil {
 		return nil, err
 	}
 	askedHost, _, _ := net.SplitHostPort(asked)
-	masters := make(map[string]pool.Commander)
+	masters := make(map[string]protocol.Commander)
 	ranges, _ := reply.([]any)
 	for _, r := range ranges {
 		var master []any

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/driver/keepopen"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // Dedicate reserves a connection of the client for subscriptions. The client calls the given function for each message
@@ -25,14 +25,14 @@ type Dedicated struct {
 	Close     func()                     // closes the connection
 }
 
-// Subscribe implements [pool.Subscriber]. The connection counts towards the client's
+// Subscribe implements [protocol.Subscriber]. The connection counts towards the client's
 // BlockingPoolSize.
 func (c *commander) Subscribe(ctx context.Context, channel string, subscribed func(), message func(payload string)) error {
 	if c.client.Nodes != nil {
 		return driver.Masters(c.masters).Subscribe(ctx, channel, subscribed, message)
 	}
 	if c.client.Dedicate == nil {
-		return pool.ErrNoNotifications
+		return protocol.ErrNoNotifications
 	}
 	if !c.clusterNode {
 		keepopen.While(ctx, c.isOpen)
@@ -58,7 +58,7 @@ func (c *commander) open(channel string) *pubSubConn {
 	return conn
 }
 
-var errReplica = fmt.Errorf("%w: the server is a replica", pool.ErrNoNotifications)
+var errReplica = fmt.Errorf("%w: the server is a replica", protocol.ErrNoNotifications)
 
 // subscribe requests the subscription. A cluster client does not reveal which of its servers are masters, so subscribe
 // asks the server. A server that refuses to tell counts as a master.
@@ -74,7 +74,7 @@ func (c *commander) subscribe(conn Dedicated, channel string) (err error) {
 }
 
 // masters implements [driver.Masters].
-func (c *commander) masters(ctx context.Context) (all []pool.Subscriber, _ error) {
+func (c *commander) masters(ctx context.Context) (all []protocol.Subscriber, _ error) {
 	keepopen.While(ctx, c.isOpen) // the clients of the single servers do not know when the cluster client is closed
 	for _, node := range c.client.Nodes() {
 		master := newCommander(node)

@@ -11,7 +11,7 @@ func Blocks(rule quorum.Rule, nodes quorum.Set) bool {
 	return rule.Judge(quorum.Votes{No: nodes}) == quorum.Lost
 }
 
-// Keys contains the time to live of each key of one holder, by node. The times are those of a pool.Entry.
+// Keys contains the time to live of each key of one holder, by node. The times are those of a protocol.Entry.
 type Keys map[int]time.Duration
 
 // Block reports whether the keys leave no quorum for another client, and for how much longer.

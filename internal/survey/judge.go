@@ -3,7 +3,7 @@ package survey
 import (
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -24,7 +24,7 @@ func (v Verdict) Decided() bool { return v == Held || v == Free }
 type Lock struct {
 	Verdict Verdict
 	Value   string        // the value of the key, if the lock is held
-	TTL     time.Duration // how much longer a quorum has that key: see [pool.Entry]
+	TTL     time.Duration // how much longer a quorum has that key: see [protocol.Entry]
 	Waiting int           // the length of the longest wait queue
 	Readers int           // how many readers hold the lock
 	Partial bool          // other readers have entries on too few of the nodes that have answered
@@ -42,8 +42,8 @@ type Lock struct {
 func (l Lock) Settled() bool { return l.Verdict.Decided() && !l.Partial && !l.Minority }
 
 // Judge derives the state of a lock from the reply of each node.
-func Judge(rule quorum.Rule, replies []Reply[pool.Entry]) Lock {
-	if !Agree(rule, replies, func(pool.Entry) bool { return true }) {
+func Judge(rule quorum.Rule, replies []Reply[protocol.Entry]) Lock {
+	if !Agree(rule, replies, func(protocol.Entry) bool { return true }) {
 		return Lock{Verdict: Unknown}
 	}
 	l := Lock{Verdict: Undecided}
@@ -53,7 +53,7 @@ func Judge(rule quorum.Rule, replies []Reply[pool.Entry]) Lock {
 		}
 		e := r.Value
 		l.Waiting = max(l.Waiting, e.Waiting)
-		lasts := func(other pool.Entry) bool {
+		lasts := func(other protocol.Entry) bool {
 			return other.Held == e.Held && other.Value == e.Value && !longer(e.TTL, other.TTL)
 		}
 		switch {
@@ -67,7 +67,7 @@ func Judge(rule quorum.Rule, replies []Reply[pool.Entry]) Lock {
 	if l.Verdict == Undecided {
 		l = l.withSoleHolder(rule, replies)
 	}
-	if l.Value == pool.ReadersMarker {
+	if l.Value == protocol.ReadersMarker {
 		return l.withReaders(rule, replies)
 	}
 	return l
@@ -75,7 +75,7 @@ func Judge(rule quorum.Rule, replies []Reply[pool.Entry]) Lock {
 
 // withSoleHolder decides an undecided lock if the nodes show only one value, whose keys leave no quorum for another
 // client. With several values, such keys make the lock contested. A silent node counts as free.
-func (l Lock) withSoleHolder(rule quorum.Rule, replies []Reply[pool.Entry]) Lock {
+func (l Lock) withSoleHolder(rule quorum.Rule, replies []Reply[protocol.Entry]) Lock {
 	values := keysByValue(replies)
 	for value, keys := range values {
 		ttl, blocked := keys.Block(rule)
@@ -91,7 +91,7 @@ func (l Lock) withSoleHolder(rule quorum.Rule, replies []Reply[pool.Entry]) Lock
 }
 
 // keysByValue groups the keys that the nodes have reported.
-func keysByValue(replies []Reply[pool.Entry]) map[string]Keys {
+func keysByValue(replies []Reply[protocol.Entry]) map[string]Keys {
 	values := make(map[string]Keys)
 	for i, r := range replies {
 		e := r.Value
@@ -107,4 +107,6 @@ func keysByValue(replies []Reply[pool.Entry]) map[string]Keys {
 }
 
 // longer reports whether the time to live a is longer than b.
-func longer(a, b time.Duration) bool { return b != pool.NoExpiry && (a == pool.NoExpiry || a > b) }
+func longer(a, b time.Duration) bool {
+	return b != protocol.NoExpiry && (a == protocol.NoExpiry || a > b)
+}

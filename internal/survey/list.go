@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
 // A Scan contains the entries of one node, by key.
-type Scan = map[string]pool.Entry
+type Scan = map[string]protocol.Entry
 
 // Scanned reports whether a quorum of the nodes has finished its scan.
 func Scanned(rule quorum.Rule, scans []Reply[Scan]) bool {
@@ -34,7 +34,7 @@ func Settled(rule quorum.Rule, scans []Reply[Scan]) bool {
 // helper keys.
 func Locks(rule quorum.Rule, scans []Reply[Scan]) iter.Seq2[string, Lock] {
 	return func(yield func(string, Lock) bool) {
-		entries := make([]Reply[pool.Entry], len(scans))
+		entries := make([]Reply[protocol.Entry], len(scans))
 		for i, s := range scans {
 			for key := range s.Value {
 				merged := slices.ContainsFunc(scans[:i], func(earlier Reply[Scan]) bool { return earlier.Value[key].Held })
@@ -42,7 +42,7 @@ func Locks(rule quorum.Rule, scans []Reply[Scan]) iter.Seq2[string, Lock] {
 					continue
 				}
 				for j, s := range scans {
-					entries[j] = Reply[pool.Entry]{Value: s.Value[key], Err: s.Err}
+					entries[j] = Reply[protocol.Entry]{Value: s.Value[key], Err: s.Err}
 				}
 				if lock := Judge(rule, entries); lock.Verdict != Free && !yield(key, lock) {
 					return
@@ -53,7 +53,7 @@ func Locks(rule quorum.Rule, scans []Reply[Scan]) iter.Seq2[string, Lock] {
 }
 
 // IsHelperKey reports whether a string key is a helper key of any release.
-func IsHelperKey(key string) bool { return pool.IsHelperKey(key) || isOldHelperKey(key) }
+func IsHelperKey(key string) bool { return protocol.IsHelperKey(key) || isOldHelperKey(key) }
 
 // isOldHelperKey reports whether key is a token counter of release 0.1.0. Its other helper keys are not strings.
 func isOldHelperKey(key string) bool {

@@ -8,6 +8,7 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/tasks"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -19,16 +20,16 @@ type Reader struct {
 
 // Read returns the entry of a lock. Like a request of the lock, it tries other connections while the node is silent.
 // After ctx has ended, the request continues for the node timeout, because a cancellation can cost a connection.
-func (r Reader) Read(ctx context.Context, n *node.Node, name string) (pool.Entry, error) {
+func (r Reader) Read(ctx context.Context, n *node.Node, name string) (protocol.Entry, error) {
 	a, err := r.ask(ctx, n, name)
-	return pool.Entry{Name: name, Held: a.State == pool.Other, Value: a.Owner, TTL: a.TTL, Waiting: a.Place, Readers: pool.ReaderIDs(a.Next)}, err
+	return protocol.Entry{Name: name, Held: a.State == protocol.Other, Value: a.Owner, TTL: a.TTL, Waiting: a.Place, Readers: protocol.ReaderIDs(a.Next)}, err
 }
 
 // ask implements Read, and returns the answer of a [reading].
-func (r Reader) ask(ctx context.Context, n *node.Node, name string) (pool.Answer, error) {
-	p, ok := n.Pool.(pool.Reader)
+func (r Reader) ask(ctx context.Context, n *node.Node, name string) (protocol.Answer, error) {
+	p, ok := n.Pool.(protocol.Reader)
 	if !ok {
-		return pool.Answer{}, pool.ErrNoReader
+		return protocol.Answer{}, protocol.ErrNoReader
 	}
 	return r.check(ctx, n, reading{p}, name)
 }
@@ -36,18 +37,18 @@ func (r Reader) ask(ctx context.Context, n *node.Node, name string) (pool.Answer
 // Holder returns the value of a lock's key, or "" if there is none. Unlike Read, it also works with the pools of redsync.
 func (r Reader) Holder(ctx context.Context, n *node.Node, name string) (string, error) {
 	a, err := r.ask(ctx, n, name)
-	if errors.Is(err, pool.ErrNoReader) {
+	if errors.Is(err, protocol.ErrNoReader) {
 		a, err = r.check(ctx, n, n.Pool, name)
 	}
 	return a.Owner, err
 }
 
 // check sends a Check to the node through p, with a value that no client has.
-func (r Reader) check(ctx context.Context, n *node.Node, p pool.Pool, name string) (pool.Answer, error) {
+func (r Reader) check(ctx context.Context, n *node.Node, p pool.Pool, name string) (protocol.Answer, error) {
 	r.Background.Begin()
 	defer r.Background.End()
 	q := request.Spec{
-		Request: pool.Request{Op: pool.Check, Name: name, Value: "read"},
+		Request: protocol.Request{Op: protocol.Check, Name: name, Value: "read"},
 		Limits:  r.Limits,
 	}
 	return n.SendVia(context.WithoutCancel(ctx), p, q, caller{ctx})
@@ -58,15 +59,15 @@ func (r Reader) check(ctx context.Context, n *node.Node, p pool.Pool, name strin
 const firstPageSteps = 4
 
 // Scan returns the entries of all locks whose names begin with prefix, by name.
-func (r Reader) Scan(ctx context.Context, n *node.Node, prefix string) (map[string]pool.Entry, error) {
+func (r Reader) Scan(ctx context.Context, n *node.Node, prefix string) (map[string]protocol.Entry, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	pages, done := make(chan []pool.Entry), make(chan error, 1)
+	pages, done := make(chan []protocol.Entry), make(chan error, 1)
 	go func() {
 		a, err := r.ask(ctx, n, prefix+"redlatch-sample") // finds a working connection
 		if err == nil || request.Refused(err) {
-			req := pool.Request{Op: pool.Check, Name: prefix, Value: "scan", Timeout: r.Limits.QuorumTimeout, Detour: a.Resent}
-			err = n.Pool.(pool.Reader).Scan(ctx, req, func(page []pool.Entry) {
+			req := protocol.Request{Op: protocol.Check, Name: prefix, Value: "scan", Timeout: r.Limits.QuorumTimeout, Detour: a.Resent}
+			err = n.Pool.(protocol.Reader).Scan(ctx, req, func(page []protocol.Entry) {
 				select {
 				case pages <- page:
 				case <-ctx.Done():
@@ -76,7 +77,7 @@ func (r Reader) Scan(ctx context.Context, n *node.Node, prefix string) (map[stri
 		done <- err
 	}()
 	limit := firstPageSteps * r.Limits.QuorumTimeout // for a pool that ignores timeouts
-	for entries := make(map[string]pool.Entry); ; {
+	for entries := make(map[string]protocol.Entry); ; {
 		select {
 		case page := <-pages:
 			for _, e := range page {
@@ -85,7 +86,7 @@ func (r Reader) Scan(ctx context.Context, n *node.Node, prefix string) (map[stri
 		case err := <-done:
 			return entries, err
 		case <-time.After(limit):
-			return nil, pool.NoAnswer(limit)
+			return nil, protocol.NoAnswer(limit)
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
@@ -93,15 +94,15 @@ func (r Reader) Scan(ctx context.Context, n *node.Node, prefix string) (map[stri
 }
 
 // reading is a pool that serves each request by a Read, so that package node can repeat it on other connections.
-type reading struct{ reader pool.Reader }
+type reading struct{ reader protocol.Reader }
 
 // Ask implements [pool.Pool].
-func (r reading) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (r reading) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	e, err := r.reader.Read(ctx, req)
 	if !e.Held {
-		return pool.Answer{State: pool.Absent}, err
+		return protocol.Answer{State: protocol.Absent}, err
 	}
-	return pool.Answer{State: pool.Other, Owner: e.Value, TTL: e.TTL, Place: e.Waiting, Next: string(e.Readers)}, err
+	return protocol.Answer{State: protocol.Other, Owner: e.Value, TTL: e.TTL, Place: e.Waiting, Next: string(e.Readers)}, err
 }
 
 // A caller needs an answer until its context ends.

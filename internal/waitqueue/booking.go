@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A booking is what booking.lua stores in a key of its own. At most one entry of a queue has one.
@@ -17,7 +17,7 @@ type booking struct {
 
 // Book follows [Queue.Join]. It books the lock from the holder with the given value, if req asks for that and its client is
 // first. It returns the field Booked of the answer.
-func (q *Queue) Book(s Server, req pool.Request, holder string) bool {
+func (q *Queue) Book(s Server, req protocol.Request, holder string) bool {
 	plain := !req.AsReader && !req.NeedsFenceOrGuard()
 	first := req.Listens && req.Inbox != "" && q.First() == req.Inbox+" "+req.Value
 	if req.Booking == 0 || req.BookedFor < time.Millisecond || !plain || !first {
@@ -42,7 +42,7 @@ func (q *Queue) forgetBooking() {
 }
 
 // grant removes the first client if it has booked the lock from the client of the Release req.
-func (q *Queue) grant(s Server, req pool.Request) Successor {
+func (q *Queue) grant(s Server, req protocol.Request) Successor {
 	if req.Booking == 0 || req.AsReader || len(*q) == 0 {
 		return Successor{}
 	}
@@ -53,13 +53,13 @@ func (q *Queue) grant(s Server, req pool.Request) Successor {
 		return Successor{}
 	}
 	q.remove(first.Stored())
-	s.Publish(first.Inbox, pool.Handoff{Booking: b.number, Value: first.Value}.Message())
+	s.Publish(first.Inbox, protocol.Handoff{Booking: b.number, Value: first.Value}.Message())
 	return Successor{Value: first.Value, TTL: b.expiry, Granted: true}
 }
 
 // inviteFirst makes the first client book the lock, after the Release req has handed the lock over.
-func (q Queue) inviteFirst(s Server, req pool.Request) {
+func (q Queue) inviteFirst(s Server, req protocol.Request) {
 	if req.Booking != 0 && !req.AsReader && len(q) > 0 && s.Subscribed(q[0].Inbox) {
-		s.Publish(q[0].Inbox, pool.Handoff{Booking: req.Booking, Value: q[0].Value}.Message())
+		s.Publish(q[0].Inbox, protocol.Handoff{Booking: req.Booking, Value: q[0].Value}.Message())
 	}
 }

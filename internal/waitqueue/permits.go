@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // Permits is the wait queue of a lock's permits, together with its offers. It follows permit.lua.
@@ -33,13 +33,13 @@ type visit struct {
 	*Permits
 	Server
 	me     Ticket
-	answer pool.PermitAnswer
+	answer protocol.PermitAnswer
 	lapsed map[string]bool // the inboxes of the clients that have let an offer lapse
 }
 
 // Serve serves a request that has the field Permits. The function returns the time to live of a permit's key, and
 // whether that key exists.
-func (q *Permits) Serve(s Server, req pool.Request, ttl func(permit int) (time.Duration, bool)) pool.Answer {
+func (q *Permits) Serve(s Server, req protocol.Request, ttl func(permit int) (time.Duration, bool)) protocol.Answer {
 	p := req.Permits
 	v := visit{Permits: q, Server: s, lapsed: make(map[string]bool)}
 	v.me = Ticket{Value: req.Value, Permits: p.Permits, Time: s.Now.Add(-req.Waited)}
@@ -72,14 +72,14 @@ func (q *Permits) Serve(s Server, req pool.Request, ttl func(permit int) (time.D
 	if len(v.Waiting) > 0 && (v.answer.Place > 0 || (p.Leave && p.Count == 0)) {
 		v.answer.Head = v.Waiting[0].Value
 	}
-	return pool.Answer{State: pool.Yes, Permits: &v.answer, NotSubscribed: req.Listens && v.me.Inbox == ""}
+	return protocol.Answer{State: protocol.Yes, Permits: &v.answer, NotSubscribed: req.Listens && v.me.Inbox == ""}
 }
 
 func (v *visit) isMe(t Ticket) bool { return t.Value == v.me.Value }
 
 // left returns the time until the offer lapses. The result is not positive if the offer has lapsed.
 func (v *visit) left(offer Ticket) time.Duration {
-	if left := offer.Time.Sub(v.Now); left <= pool.Reservation { // the clock may have been set back
+	if left := offer.Time.Sub(v.Now); left <= protocol.Reservation { // the clock may have been set back
 		return left
 	}
 	return 0
@@ -107,13 +107,13 @@ func (v *visit) stepOut() int {
 }
 
 // settleOffer reports whether the asking client keeps an offer, and otherwise drops that offer.
-func (v *visit) settleOffer(p *pool.PermitRequest) bool {
+func (v *visit) settleOffer(p *protocol.PermitRequest) bool {
 	for permit, offer := range v.Offers {
 		switch {
 		case !v.isMe(offer):
 			continue
 		case p.Leave:
-			v.answer.Offers = append(v.answer.Offers, pool.Offer{Permit: permit, Value: offer.Value})
+			v.answer.Offers = append(v.answer.Offers, protocol.Offer{Permit: permit, Value: offer.Value})
 		case !p.Decline && v.left(offer) > 0:
 			return true
 		}
@@ -123,7 +123,7 @@ func (v *visit) settleOffer(p *pool.PermitRequest) bool {
 }
 
 // look returns those of the requested permits that are free and have no open offer.
-func (v *visit) look(p *pool.PermitRequest, ttl func(permit int) (time.Duration, bool)) (free []int) {
+func (v *visit) look(p *protocol.PermitRequest, ttl func(permit int) (time.Duration, bool)) (free []int) {
 	for i := range p.Count {
 		permit := (p.First + i) % p.Permits
 		expires, taken := ttl(permit)
@@ -150,7 +150,7 @@ func (v *visit) beginRollCall() {
 	v.Waiting = v.Waiting[:min(len(v.Waiting), permitReach)]
 	for permit, offer := range v.Offers {
 		if v.left(offer) > 0 {
-			offer.Time = v.Now.Add(pool.Reservation)
+			offer.Time = v.Now.Add(protocol.Reservation)
 			v.Offers[permit] = offer
 		} else {
 			delete(v.Offers, permit)
@@ -187,10 +187,10 @@ func (v *visit) offer(permit int, front []Ticket) []Ticket {
 		}
 		front = slices.Delete(front, i, i+1)
 		v.remove(t)
-		if !listener || v.Publish(t.Inbox, pool.Offer{Permit: permit, Value: t.Value}.Message()) != 0 {
-			t.Time = v.Now.Add(pool.Reservation)
+		if !listener || v.Publish(t.Inbox, protocol.Offer{Permit: permit, Value: t.Value}.Message()) != 0 {
+			t.Time = v.Now.Add(protocol.Reservation)
 			v.Offers[permit] = t
-			v.changesIn(pool.Reservation)
+			v.changesIn(protocol.Reservation)
 			break
 		}
 	}
@@ -217,7 +217,7 @@ func (v *visit) report(collect bool) {
 	for _, permit := range slices.Sorted(maps.Keys(v.Offers)) {
 		offer := v.Offers[permit]
 		if v.left(offer) > 0 && (v.isMe(offer) || (collect && offer.Inbox == "")) {
-			a.Offers = append(a.Offers, pool.Offer{Permit: permit, Value: offer.Value})
+			a.Offers = append(a.Offers, protocol.Offer{Permit: permit, Value: offer.Value})
 		}
 	}
 	a.Place = slices.IndexFunc(v.Waiting, v.isMe) + 1

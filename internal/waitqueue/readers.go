@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // Readers is the set of readers.lua. It maps the value of each reader to the time at which the reader expires.
@@ -26,10 +26,10 @@ func (r Readers) Last() (last time.Time) {
 	return last
 }
 
-func (e Entry) reads() bool { return strings.HasSuffix(e.Value, pool.ReaderSuffix) }
+func (e Entry) reads() bool { return strings.HasSuffix(e.Value, protocol.ReaderSuffix) }
 
 // WriterBefore returns the value of a writer that waits before the reader of req, or "". It removes dead clients on its way.
-func (q *Queue) WriterBefore(s Server, req pool.Request) string {
+func (q *Queue) WriterBefore(s Server, req protocol.Request) string {
 	for i := 0; i < min(len(*q), reach); {
 		switch e := (*q)[i]; {
 		case e.Value == req.Value, e.since.After(s.Now.Add(-req.Waited)):
@@ -50,7 +50,7 @@ func (q *Queue) WriterBefore(s Server, req pool.Request) string {
 // stoppedPolling reports whether the first client has missed its deadline. A client without a deadline receives one.
 func (q *Queue) stoppedPolling(now time.Time) bool {
 	if (*q)[0].deadline.IsZero() {
-		q.setDeadline(now, pool.Overdue+grace, true)
+		q.setDeadline(now, protocol.Overdue+grace, true)
 	}
 	return (*q)[0].deadline.Sub(now) < time.Millisecond
 }
@@ -82,7 +82,7 @@ func (q *Queue) ReserveForReaders(s Server, r Readers) {
 		case e.polls():
 			i++
 		case q.take(s, e) && r[e.Value].IsZero():
-			r[e.Value] = s.Now.Add(pool.Reservation)
+			r[e.Value] = s.Now.Add(protocol.Reservation)
 		}
 	}
 }

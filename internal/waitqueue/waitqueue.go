@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // An Entry is a client in a wait queue.
@@ -55,7 +55,7 @@ var (
 
 // Flags sets the fields of req that the words in the flags of wait.lua or handover.lua stand for. The flag "again" of
 // wait.lua and the flag "leave" of handover.lua both set Again.
-func Flags(req *pool.Request, flags string) {
+func Flags(req *protocol.Request, flags string) {
 	has := func(word string) bool { return strings.Contains(flags, word) }
 	req.Listens, req.ReportNext, req.Again = has("listens"), has("next"), has("again") || has("leave")
 	req.HandOver, req.RollCall = has("hand"), has("call")
@@ -101,7 +101,7 @@ func (q *Queue) setDeadline(now time.Time, after time.Duration, expected bool) {
 }
 
 // Leave removes the client of req, and reports whether it was first.
-func (q *Queue) Leave(req pool.Request) bool {
+func (q *Queue) Leave(req protocol.Request) bool {
 	first := q.First()
 	q.remove(req.Inbox + " " + req.Value)
 	q.remove(" " + req.Value)
@@ -109,7 +109,7 @@ func (q *Queue) Leave(req pool.Request) bool {
 }
 
 // Withdraw is like Leave for a Release. If the client is not in the queue, another process may have waited with its value.
-func (q *Queue) Withdraw(req pool.Request) bool {
+func (q *Queue) Withdraw(req protocol.Request) bool {
 	if q.index(req.Inbox+" "+req.Value) >= 0 || q.index(" "+req.Value) >= 0 {
 		return q.Leave(req)
 	}
@@ -123,7 +123,7 @@ func (q *Queue) Withdraw(req pool.Request) bool {
 }
 
 // Quit removes a client that stops waiting. If this client was first, Quit notifies the next one.
-func (q *Queue) Quit(s Server, req pool.Request) {
+func (q *Queue) Quit(s Server, req protocol.Request) {
 	if q.Withdraw(req) && len(*q) > 0 && !(*q)[0].polls() {
 		s.Publish((*q)[0].Inbox, (*q)[0].Value)
 	}
@@ -131,7 +131,7 @@ func (q *Queue) Quit(s Server, req pool.Request) {
 
 // Defer is called for an Acquire with Wait that has found the lock free. It returns the value of the client that receives a
 // reservation instead, or "".
-func (q *Queue) Defer(s Server, req pool.Request) string {
+func (q *Queue) Defer(s Server, req protocol.Request) string {
 	if !req.Defers || len(*q) == 0 {
 		return ""
 	}
@@ -144,7 +144,7 @@ func (q *Queue) Defer(s Server, req pool.Request) string {
 
 // Join adds the client of an Acquire that has found the lock taken. It returns the fields Place and NotSubscribed of the
 // answer.
-func (q *Queue) Join(s Server, req pool.Request) (place int, notSubscribed bool) {
+func (q *Queue) Join(s Server, req protocol.Request) (place int, notSubscribed bool) {
 	notSubscribed = req.Listens && !s.Subscribed(req.Inbox)
 	me, before := Entry{Value: req.Value, since: s.Now.Add(-req.Waited)}, Entry{Inbox: req.Inbox, Value: req.Value}
 	if req.Listens && !notSubscribed {
@@ -169,7 +169,7 @@ func (q *Queue) Join(s Server, req pool.Request) (place int, notSubscribed bool)
 		*q = slices.Insert(slices.Clone(*q), i, me)
 	}
 	if !req.Again {
-		return pool.Joined, notSubscribed
+		return protocol.Joined, notSubscribed
 	}
 	for i := 0; ; {
 		switch other := (*q)[i]; {
@@ -196,7 +196,7 @@ type Successor struct {
 }
 
 // HandOver serves a Release with HandOver.
-func (q *Queue) HandOver(s Server, req pool.Request) Successor {
+func (q *Queue) HandOver(s Server, req protocol.Request) Successor {
 	next := q.grant(s, req)
 	if !next.Granted {
 		next.Value, next.TTL = q.choose(s, req.Next)
@@ -220,7 +220,7 @@ func (q *Queue) HandOver(s Server, req pool.Request) Successor {
 func (q *Queue) choose(s Server, next string) (value string, ttl time.Duration) {
 	if i := q.index(next); i >= 0 {
 		if e := (*q)[i]; !e.polls() && q.take(s, e) {
-			return e.Value, pool.Reservation
+			return e.Value, protocol.Reservation
 		}
 	}
 	for shorter := true; shorter && len(*q) > 0; {
@@ -228,7 +228,7 @@ func (q *Queue) choose(s Server, next string) (value string, ttl time.Duration) 
 		switch first := front[0]; {
 		case !first.polls():
 		case first.deadline.IsZero():
-			if s.Now.Sub(first.since) >= pool.Overdue {
+			if s.Now.Sub(first.since) >= protocol.Overdue {
 				q.setDeadline(s.Now, grace, true)
 			}
 		case first.deadline.Sub(s.Now) < time.Millisecond:
@@ -240,7 +240,7 @@ func (q *Queue) choose(s Server, next string) (value string, ttl time.Duration) 
 		shorter = false
 		for _, e := range front {
 			if !e.polls() && q.take(s, e) {
-				return e.Value, pool.Reservation
+				return e.Value, protocol.Reservation
 			}
 			shorter = shorter || !e.polls()
 		}

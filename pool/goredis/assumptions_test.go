@@ -12,9 +12,9 @@ import (
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
 	"github.com/redlatch/redlatch/internal/goredis/goredistest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 func TestAssumedStats(t *testing.T) { goredistest.AssumeStats(t, kinds["plain"]) }
@@ -36,14 +36,14 @@ func TestAssumedMarshalBinaryOfAStamp(t *testing.T) {
 }
 
 func TestAssumedFieldsOfCopies(t *testing.T) {
-	client := newClient(t, pooltest.NewServer(t).Addr())
+	client := newClient(t, protocoltest.NewServer(t).Addr())
 	goredistest.AssumeCopies(t, client, client.WithTimeout(time.Hour))
 }
 
 func TestAssumedFieldsOfARing(t *testing.T) {
-	ring := redis.NewRing(&redis.RingOptions{Addrs: map[string]string{"a": pooltest.NewServer(t).Addr(), "b": pooltest.NewServer(t).Addr()}, HeartbeatFrequency: time.Hour})
+	ring := redis.NewRing(&redis.RingOptions{Addrs: map[string]string{"a": protocoltest.NewServer(t).Addr(), "b": protocoltest.NewServer(t).Addr()}, HeartbeatFrequency: time.Hour})
 	defer ring.Close()
-	ring.SetAddrs(map[string]string{"c": pooltest.NewServer(t).Addr()})
+	ring.SetAddrs(map[string]string{"c": protocoltest.NewServer(t).Addr()})
 	partial := driver.RingsOf([]any{ring}).Partial()
 	drivertest.Assume(t, "a Ring has its servers in the private fields mu, shards, hash and numShard of sharding", partial, false)
 }
@@ -54,13 +54,13 @@ func TestAssumedFieldOfAZeroClient(t *testing.T) {
 }
 
 func TestAssumedFieldOfAnAutoPipeliner(t *testing.T) {
-	client := newClient(t, pooltest.NewServer(t).Addr())
+	client := newClient(t, protocoltest.NewServer(t).Addr())
 	behind := driver.Pipelined(pipeliner(t, client, "AutoPipeline"))
 	drivertest.Assume(t, "an AutoPipeliner has its client in the private field pipeliner", behind == client, true)
 }
 
 func TestAssumedErrorOfAFullPool(t *testing.T) {
-	options := &redis.Options{Addr: pooltest.NewServer(t).Addr(), PoolSize: 2, MaxRetries: -1, ReadTimeout: time.Hour}
+	options := &redis.Options{Addr: protocoltest.NewServer(t).Addr(), PoolSize: 2, MaxRetries: -1, ReadTimeout: time.Hour}
 	limit := reflect.ValueOf(options).Elem().FieldByName("MaxActiveConns")
 	if !limit.IsValid() {
 		t.Skip("this version of go-redis has no MaxActiveConns")
@@ -77,7 +77,7 @@ func TestAssumedErrorOfAFullPool(t *testing.T) {
 }
 
 func TestAssumedErrorOfAClosedClient(t *testing.T) {
-	client := newClient(t, pooltest.NewServer(t).Addr())
+	client := newClient(t, protocoltest.NewServer(t).Addr())
 	client.Close()
 	drivertest.AssumeClosed(t, goredis.NewPool(client))
 }

@@ -11,9 +11,10 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redlatch/redlatch/internal/goredis/goredistest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // opened returns the node for client, and closes client when the test ends.
@@ -101,14 +102,14 @@ func TestListening(t *testing.T) {
 		}
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			pooltest.RunListening(t, pooltest.NewServer(t).Addr(), open)
-			pooltest.RunNoNotifications(t, open)
+			protocoltest.RunListening(t, protocoltest.NewServer(t).Addr(), open)
+			protocoltest.RunNoNotifications(t, open)
 		})
 	}
 	goredistest.RunNoNotifications(t, withoutNotifications)
 }
 
-func TestCommandCount(t *testing.T) { pooltest.RunCommands(t, kinds["plain"]) }
+func TestCommandCount(t *testing.T) { protocoltest.RunCommands(t, kinds["plain"]) }
 
 func TestGivenUp(t *testing.T) {
 	goredistest.RunGivenUp(t, func(t testing.TB, dial func() (net.Conn, error)) pool.Pool {
@@ -132,7 +133,7 @@ func TestID(t *testing.T) {
 	p, q := redis.NewClient(&redis.Options{}), redis.NewClient(&redis.Options{})
 	defer p.Close()
 	defer q.Close()
-	id := func(client *redis.Client) any { return goredis.NewPool(client).(pool.Identified).ID() }
+	id := func(client *redis.Client) any { return goredis.NewPool(client).(protocol.Identified).ID() }
 	if id(p) != id(p) {
 		t.Error("two nodes with the same client have different IDs")
 	}
@@ -142,10 +143,10 @@ func TestID(t *testing.T) {
 }
 
 func TestClosedClient(t *testing.T) {
-	client := redis.NewClient(&redis.Options{Addr: pooltest.NewServer(t).Addr()})
+	client := redis.NewClient(&redis.Options{Addr: protocoltest.NewServer(t).Addr()})
 	node := goredis.NewPool(client)
 	client.Close()
-	_, err := node.Ask(t.Context(), pool.Request{Op: pool.Check, Name: "n", Value: "v"})
+	_, err := node.Ask(t.Context(), protocol.Request{Op: protocol.Check, Name: "n", Value: "v"})
 	if !errors.Is(err, redis.ErrClosed) || !errors.Is(err, pool.ErrClientClosed) {
 		t.Errorf("got %v, want redis.ErrClosed", err)
 	}

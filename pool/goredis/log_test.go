@@ -9,10 +9,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/internal/scope"
-	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // A logger is a hook that keeps the last command, as JSON and as the text that tracers record.
@@ -33,16 +33,16 @@ func (l *logger) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 
 func TestHookLogsTheExpiry(t *testing.T) {
 	log := new(logger)
-	node := goredis.NewPool(newClient(t, pooltest.NewServer(t).Addr(), log))
-	ask := func(ctx context.Context, op pool.Op) {
-		req := pool.Request{Op: op, Name: "lock", Value: "v", Expiry: time.Hour, Timeout: time.Minute}
-		if a, err := node.Ask(ctx, req); a.State != pool.Yes {
+	node := goredis.NewPool(newClient(t, protocoltest.NewServer(t).Addr(), log))
+	ask := func(ctx context.Context, op protocol.Op) {
+		req := protocol.Request{Op: op, Name: "lock", Value: "v", Expiry: time.Hour, Timeout: time.Minute}
+		if a, err := node.Ask(ctx, req); a.State != protocol.Yes {
 			t.Fatalf("%v: got %v, %v, want Yes", op, a.State, err)
 		}
 		if !strings.Contains(log.json, ",3600000") || !strings.Contains(log.text, " 3600000") {
 			t.Errorf("%v: got %s and %s, want the number 3600000 in both", op, log.json, log.text)
 		}
 	}
-	ask(t.Context(), pool.Acquire)
-	ask(scope.ForRenewals(t.Context()), pool.Extend)
+	ask(t.Context(), protocol.Acquire)
+	ask(scope.ForRenewals(t.Context()), protocol.Extend)
 }

@@ -10,9 +10,9 @@ import (
 
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/goredis"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // A partial client implements only the methods that redsync uses to lock.
@@ -34,7 +34,7 @@ func (p partial) EvalSha(ctx context.Context, hash string, keys []string, args .
 }
 
 func TestPartialClients(t *testing.T) {
-	client := newClient(t, pooltest.NewServer(t).Addr())
+	client := newClient(t, protocoltest.NewServer(t).Addr())
 	hidden := func() *redis.Client { return client }
 	type showing struct {
 		partial
@@ -51,14 +51,14 @@ func TestPartialClients(t *testing.T) {
 		"a visible client": {showing{partial{nil, hidden}, client}, 1},
 	} {
 		p := goredis.NewPool(test.client)
-		req := pool.Request{Op: pool.Acquire, Name: name, Value: "value", Expiry: time.Hour, Timeout: time.Minute}
-		if a, err := p.Ask(t.Context(), req); a.State != pool.Yes {
+		req := protocol.Request{Op: protocol.Acquire, Name: name, Value: "value", Expiry: time.Hour, Timeout: time.Minute}
+		if a, err := p.Ask(t.Context(), req); a.State != protocol.Yes {
 			t.Errorf("%s: got %v, %v, want Yes", name, a.State, err)
 		}
-		if got := p.(pool.Idler).Idle(); got != test.idle {
+		if got := p.(protocol.Idler).Idle(); got != test.idle {
 			t.Errorf("%s: got %d idle connections, want %d", name, got, test.idle)
 		}
-		if _, err := p.(pool.Inspector).Inspect(t.Context(), time.Minute); !errors.Is(err, pool.ErrUnsupported) {
+		if _, err := p.(protocol.Inspector).Inspect(t.Context(), time.Minute); !errors.Is(err, protocol.ErrUnsupported) {
 			t.Errorf("%s: Inspect: got %v, want ErrUnsupported", name, err)
 		}
 		drivertest.WantPolling(t, name, p)

@@ -18,9 +18,10 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // pipeliner calls a method such as AutoPipeline. It skips the test if this version of go-redis lacks the method.
@@ -100,8 +101,8 @@ var (
 	groupSize   = regexp.MustCompile(`(\d+) @`)
 )
 
-func lockRequest(op pool.Op, name string) pool.Request {
-	return pool.Request{Op: op, Name: name, Value: "v", Expiry: time.Hour, Timeout: time.Hour}
+func lockRequest(op protocol.Op, name string) protocol.Request {
+	return protocol.Request{Op: op, Name: name, Value: "v", Expiry: time.Hour, Timeout: time.Hour}
 }
 
 // The commands wait in the client's queue, so the client pipelines them. Half of the calls are cancelled there. Their
@@ -111,7 +112,7 @@ func TestCancelledCallsInAutoPipeline(t *testing.T) {
 		const calls = 16
 		pprof.SetGoroutineLabels(pprof.WithLabels(t.Context(), pprof.Labels("test", t.Name())))
 		gate := newTurnstile()
-		client := connect(pooltest.NewServer(t).Addr(), gate)
+		client := connect(protocoltest.NewServer(t).Addr(), gate)
 		node := goredis.NewPool(client)
 		locker := redlatch.New(node)
 		name := func(i int) string { return fmt.Sprint("{stall}", i) } // in one slot, and thus in one queue
@@ -123,7 +124,7 @@ func TestCancelledCallsInAutoPipeline(t *testing.T) {
 		defer cancel()
 		for i := 0; i < calls; i += 2 {
 			stays.Go(func() {
-				if a, err := node.Ask(t.Context(), lockRequest(pool.Acquire, name(i))); a.State != pool.Yes || a.Resent || err != nil {
+				if a, err := node.Ask(t.Context(), lockRequest(protocol.Acquire, name(i))); a.State != protocol.Yes || a.Resent || err != nil {
 					t.Errorf("neighbour %d: got %+v, %v, want the lock from a command that was sent once", i, a, err)
 				}
 			})
@@ -141,8 +142,8 @@ func TestCancelledCallsInAutoPipeline(t *testing.T) {
 		stays.Wait()
 		for i := range calls {
 			drivertest.Await(t, "the final state of "+name(i), func() bool {
-				a, _ := node.Ask(t.Context(), lockRequest(pool.Check, name(i)))
-				return a.State == []pool.State{pool.Yes, pool.Absent}[i%2]
+				a, _ := node.Ask(t.Context(), lockRequest(protocol.Check, name(i)))
+				return a.State == []protocol.State{protocol.Yes, protocol.Absent}[i%2]
 			})
 		}
 	})
@@ -154,7 +155,7 @@ func TestLockPassesAHungPipeline(t *testing.T) {
 	eachPipeliner(t, func(t *testing.T, connect func(string, ...redis.Hook) redis.UniversalClient) {
 		type tenant struct{}
 		gate := newTurnstile()
-		client := connect(pooltest.NewServer(t).Addr(), gate, hook{Hook: func(ctx context.Context, _ []string, next func(context.Context) error) error {
+		client := connect(protocoltest.NewServer(t).Addr(), gate, hook{Hook: func(ctx context.Context, _ []string, next func(context.Context) error) error {
 			if ctx.Value(tenant{}) != nil {
 				t.Error("a hook has seen the tenant")
 			}
@@ -172,15 +173,15 @@ func TestLockPassesAHungPipeline(t *testing.T) {
 
 // A cluster must not receive a release with two keys in a pipeline. The server refuses such commands, as in a slot move.
 func TestReleaseInAutoPipelineOfCluster(t *testing.T) {
-	server := pooltest.NewServer(t)
+	server := protocoltest.NewServer(t)
 	server.RefuseHelperKeys("ERR several keys")
 	client := pipeliner(t, newCluster(t, server.Addr()), "AutoPipeline")
-	release := lockRequest(pool.Release, "lock")
+	release := lockRequest(protocol.Release, "lock")
 	release.HandOver = true
 	for _, node := range []pool.Pool{goredis.NewPool(client), goredis.NewPool(wrapped{client})} {
-		node.Ask(t.Context(), lockRequest(pool.Acquire, "lock"))
+		node.Ask(t.Context(), lockRequest(protocol.Acquire, "lock"))
 		before := server.Count("EVALSHA")
-		if a, err := node.Ask(t.Context(), release); a.State != pool.Yes || err != nil || server.Count("EVALSHA") != before+1 {
+		if a, err := node.Ask(t.Context(), release); a.State != protocol.Yes || err != nil || server.Count("EVALSHA") != before+1 {
 			t.Errorf("got %v, %v after %d scripts, want a release by one script", a.State, err, server.Count("EVALSHA")-before)
 		}
 	}
@@ -205,7 +206,7 @@ func (o observer) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 // With FullDuplex, hooks see the values of each command, so commands that bypass the pipeline need them too.
 func TestFullDuplexKeepsValues(t *testing.T) {
 	type tenant struct{}
-	client := newClient(t, pooltest.NewServer(t).Addr(), observer{see: func(ctx context.Context) {
+	client := newClient(t, protocoltest.NewServer(t).Addr(), observer{see: func(ctx context.Context) {
 		if ctx.Value(tenant{}) != "a" {
 			t.Error("a hook has not seen the tenant")
 		}
@@ -220,9 +221,9 @@ func TestFullDuplexKeepsValues(t *testing.T) {
 	}
 	options.Elem().FieldByName("FullDuplex").SetBool(true)
 	node := goredis.NewPool(method.Call([]reflect.Value{options})[0].Interface().(redis.UniversalClient))
-	req := lockRequest(pool.Check, "lock")
+	req := lockRequest(protocol.Check, "lock")
 	for _, req.Detour = range []bool{false, true} {
-		if a, err := node.Ask(context.WithValue(t.Context(), tenant{}, "a"), req); a.State != pool.Absent || err != nil {
+		if a, err := node.Ask(context.WithValue(t.Context(), tenant{}, "a"), req); a.State != protocol.Absent || err != nil {
 			t.Errorf("detour %v: got %v, %v", req.Detour, a.State, err)
 		}
 	}

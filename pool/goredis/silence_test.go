@@ -12,10 +12,11 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // cluster returns a cluster client whose only master has the address that the function returns.
@@ -98,11 +99,11 @@ func TestRecurringValue(t *testing.T) {
 // Once the client has stopped dialling, the error names the cause, and no release is needed.
 func TestRefusedAcquireIsNotSent(t *testing.T) {
 	t.Parallel()
-	client := redis.NewClient(&redis.Options{Addr: pooltest.UnusedAddr(t), MaxRetries: -1})
+	client := redis.NewClient(&redis.Options{Addr: protocoltest.UnusedAddr(t), MaxRetries: -1})
 	defer client.Close()
 	for _, node := range []pool.Pool{goredis.NewPool(client), goredis.NewPool(wrapped{client})} {
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-		_, err := node.Ask(ctx, pool.Request{Op: pool.Acquire, Name: "n", Value: "v", Expiry: time.Hour, Timeout: time.Hour})
+		_, err := node.Ask(ctx, protocol.Request{Op: protocol.Acquire, Name: "n", Value: "v", Expiry: time.Hour, Timeout: time.Hour})
 		if !errors.Is(err, syscall.ECONNREFUSED) || !errors.Is(err, pool.ErrNotSent) || ctx.Err() != nil {
 			t.Errorf("got %v, want a refused connection and ErrNotSent before the context ends", err)
 		}
@@ -112,11 +113,11 @@ func TestRefusedAcquireIsNotSent(t *testing.T) {
 
 func TestNewMasterIsFound(t *testing.T) {
 	t.Parallel()
-	for name, kill := range map[string]func(*pooltest.Proxy){"refuses": (*pooltest.Proxy).Refuse, "is silent": (*pooltest.Proxy).Stop} {
+	for name, kill := range map[string]func(*protocoltest.Proxy){"refuses": (*protocoltest.Proxy).Refuse, "is silent": (*protocoltest.Proxy).Stop} {
 		t.Run("the old master "+name, func(t *testing.T) {
 			t.Parallel()
-			server := pooltest.NewServer(t).Addr()
-			old := pooltest.NewProxy(t, server)
+			server := protocoltest.NewServer(t).Addr()
+			old := protocoltest.NewProxy(t, server)
 			var promoted atomic.Bool
 			client := cluster(t, func() string {
 				if promoted.Load() {
@@ -135,7 +136,7 @@ func TestNewMasterIsFound(t *testing.T) {
 }
 
 func TestPoolSize(t *testing.T) {
-	addr := pooltest.NewServer(t).Addr()
+	addr := protocoltest.NewServer(t).Addr()
 	client := redis.NewClient(&redis.Options{Addr: addr, PoolSize: 100})
 	defer client.Close()
 	for name, node := range map[string]pool.Pool{
@@ -143,7 +144,7 @@ func TestPoolSize(t *testing.T) {
 		"wrapped":  goredis.NewPool(wrapped{client}),
 		"cluster":  goredis.NewPool(cluster(t, func() string { return addr })),
 	} {
-		if got := node.(pool.Sized).PoolSize(); got != 100 {
+		if got := node.(protocol.Sized).PoolSize(); got != 100 {
 			t.Errorf("%s: got %d, want 100", name, got)
 		}
 	}
@@ -165,7 +166,7 @@ func TestReadTimeout(t *testing.T) {
 	client := redis.NewClient(&redis.Options{ReadTimeout: time.Minute})
 	defer client.Close()
 	for _, p := range []pool.Pool{goredis.NewPool(wrapped{client}), goredis.NewBatchingPool(client), goredis.NewPool(pipeliner(t, client, "AutoPipeline"))} {
-		commander := p.(interface{ Commander() pool.Commander }).Commander()
+		commander := p.(interface{ Commander() protocol.Commander }).Commander()
 		if got := commander.(interface{ ReadTimeout() time.Duration }).ReadTimeout(); got != time.Minute {
 			t.Errorf("got %v, want a minute", got)
 		}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/goredis"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // behind returns the client whose connections a client uses, or nil if that is not a single *T. The
@@ -35,7 +35,7 @@ func subscribe(client redis.UniversalClient, own []any) goredis.Subscribe {
 		}
 		pubsub := client.Subscribe(ctx, channels...)
 		if pubsub == nil {
-			return nil, pool.ErrNoNotifications
+			return nil, protocol.ErrNoNotifications
 		}
 		if err := pubsub.Subscribe(ctx, channel); err != nil { // only this method returns the error
 			pubsub.Close()

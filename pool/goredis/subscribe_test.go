@@ -10,9 +10,10 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // subscribing is a wrapper that overrides Subscribe.
@@ -47,24 +48,24 @@ func wrappersOf(t *testing.T, client redis.UniversalClient) []pool.Pool {
 		pools = append(pools, goredis.NewPool(pipeliner), goredis.NewPool(wrapped{pipeliner}))
 	}
 	for _, p := range pools {
-		drivertest.WantNotifications(t, reflect.TypeOf(p.(pool.Identified).ID()).String(), p)
+		drivertest.WantNotifications(t, reflect.TypeOf(p.(protocol.Identified).ID()).String(), p)
 	}
 	return pools
 }
 
 func TestWrappersShareNotifications(t *testing.T) {
-	addr := pooltest.NewServer(t).Addr()
+	addr := protocoltest.NewServer(t).Addr()
 	single, cluster := newClient(t, addr), newCluster(t, addr)
 	drivertest.WantShared(t, append(wrappersOf(t, single),
 		goredis.NewPool(single), goredis.NewBatchingPool(single), goredis.NewPool(single.WithTimeout(time.Hour)))...)
 	drivertest.WantShared(t, append(wrappersOf(t, cluster), goredis.NewPool(cluster))...)
-	if goredis.NewPool(single).(pool.Sharer).SharedClient() == goredis.NewPool(newClient(t, addr)).(pool.Sharer).SharedClient() {
+	if goredis.NewPool(single).(protocol.Sharer).SharedClient() == goredis.NewPool(newClient(t, addr)).(protocol.Sharer).SharedClient() {
 		t.Error("two clients have the same shared client")
 	}
 }
 
 func TestSubscribeOfWrapper(t *testing.T) {
-	client := newClient(t, pooltest.NewServer(t).Addr())
+	client := newClient(t, protocoltest.NewServer(t).Addr())
 	var calls atomic.Int32
 	drivertest.WantNotifications(t, "waits for the confirmation", goredis.NewPool(subscribing{client, func(ctx context.Context, channels []string) *redis.PubSub {
 		calls.Add(1)

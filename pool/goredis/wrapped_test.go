@@ -9,9 +9,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // overriding is a wrapper that overrides only the methods that redsync uses to lock.
@@ -58,8 +58,8 @@ func TestWrappedMethods(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
-	single := newClient(t, pooltest.UnusedAddr(t))
-	failover := redis.NewFailoverClient(&redis.FailoverOptions{SentinelAddrs: []string{pooltest.UnusedAddr(t)}, PoolSize: 7})
+	single := newClient(t, protocoltest.UnusedAddr(t))
+	failover := redis.NewFailoverClient(&redis.FailoverOptions{SentinelAddrs: []string{protocoltest.UnusedAddr(t)}, PoolSize: 7})
 	defer failover.Close()
 	ring := redis.NewRing(&redis.RingOptions{})
 	defer ring.Close()

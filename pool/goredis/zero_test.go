@@ -7,8 +7,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/goredis"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 func TestZeroClients(t *testing.T) {
@@ -16,7 +16,7 @@ func TestZeroClients(t *testing.T) {
 }
 
 func TestZeroAutoPipeliner(t *testing.T) {
-	working := pipeliner(t, newClient(t, pooltest.NewServer(t).Addr()), "AutoPipeline")
+	working := pipeliner(t, newClient(t, protocoltest.NewServer(t).Addr()), "AutoPipeline")
 	runZero(t, reflect.New(reflect.TypeOf(working).Elem()).Interface().(redis.UniversalClient))
 }
 
@@ -24,7 +24,7 @@ func TestZeroAutoPipeliner(t *testing.T) {
 func runZero(t *testing.T, clients ...redis.UniversalClient) {
 	drivertest.RunZeroClients(t, clients, goredis.NewPool, goredis.NewBatchingPool)
 	for _, zero := range clients {
-		working := newClient(t, pooltest.NewServer(t).Addr())
+		working := newClient(t, protocoltest.NewServer(t).Addr())
 		drivertest.RunMock(t, goredis.NewPool(partial{zero, func() *redis.Client { return working }}))
 	}
 }

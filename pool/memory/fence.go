@@ -3,7 +3,7 @@ package memory
 import (
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A counter stores the greatest fencing token that was issued for a lock.
@@ -16,14 +16,14 @@ type counter struct {
 // needs one, or else 0. This token is greater than req.Fence and than all earlier tokens of the
 // lock. The script fence.lua in package pool explains why the token also depends on the clock. The
 // caller holds mu.
-func (n *Node) count(req pool.Request, now time.Time) (first uint64) {
+func (n *Node) count(req protocol.Request, now time.Time) (first uint64) {
 	c, found := n.fences[req.Name]
 	clock := now.Truncate(time.Second)
 	if !found || !now.Before(c.ends) {
 		clock = now
 	}
 	c.last = max(c.last, uint64(max(clock.UnixMicro(), 0)), req.Fence)
-	if req.Op == pool.Acquire && req.Fenced {
+	if req.Op == protocol.Acquire && req.Fenced {
 		first = c.last + 1
 		c.last++
 	}
@@ -35,11 +35,11 @@ func (n *Node) count(req pool.Request, now time.Time) (first uint64) {
 	return first
 }
 
-// timeToLive returns how long the counter is kept after req has used it: see [pool.Request].CounterTTL.
-func (c counter) timeToLive(req pool.Request, now time.Time) time.Duration {
+// timeToLive returns how long the counter is kept after req has used it: see [protocol.Request].CounterTTL.
+func (c counter) timeToLive(req protocol.Request, now time.Time) time.Duration {
 	if req.CounterTTL == 0 {
-		return pool.MaxCounterTTL
+		return protocol.MaxCounterTTL
 	}
 	reached := time.UnixMicro(max(int64(c.last), now.UnixMicro()))
-	return min(pool.MaxCounterTTL, max(reached.Add(req.CounterTTL).Sub(now), req.Expiry, c.ends.Sub(now)))
+	return min(protocol.MaxCounterTTL, max(reached.Add(req.CounterTTL).Sub(now), req.Expiry, c.ends.Sub(now)))
 }

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -14,11 +15,11 @@ import (
 // fenceOf acquires the key with a fencing token, releases the key, and returns the token.
 func fenceOf(t *testing.T, n *memory.Node) uint64 {
 	t.Helper()
-	a, err := n.Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: "n", Value: "v", Expiry: time.Second, Fenced: true})
-	if err != nil || a.State != pool.Yes {
+	a, err := n.Ask(context.Background(), protocol.Request{Op: protocol.Acquire, Name: "n", Value: "v", Expiry: time.Second, Fenced: true})
+	if err != nil || a.State != protocol.Yes {
 		t.Fatalf("got %+v, %v", a, err)
 	}
-	ask(t, n, pool.Release)
+	ask(t, n, protocol.Release)
 	return a.Fence
 }
 
@@ -56,14 +57,14 @@ func TestFencesRise(t *testing.T) {
 func TestGuardAfterClear(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memory.New()
-		req := pool.Request{Op: pool.Acquire, Name: "n", Value: "v", Expiry: time.Second, Guard: time.Minute, Fenced: true}
+		req := protocol.Request{Op: protocol.Acquire, Name: "n", Value: "v", Expiry: time.Second, Guard: time.Minute, Fenced: true}
 		if a, err := n.Ask(context.Background(), req); err != nil || !a.Guarded {
 			t.Fatalf("a new node: got %+v, %v", a, err)
 		}
 		n.Clear()
 		time.Sleep(time.Minute - 1)
 		for _, req.Wait = range []bool{false, true} {
-			if a, err := n.Ask(context.Background(), req); !errors.Is(err, pool.ErrQuarantined) || a != (pool.Answer{}) {
+			if a, err := n.Ask(context.Background(), req); !errors.Is(err, pool.ErrQuarantined) || a != (protocol.Answer{}) {
 				t.Errorf("1ns before the end of the guard: got %+v, %v, want ErrQuarantined", a, err)
 			}
 		}
@@ -72,10 +73,10 @@ func TestGuardAfterClear(t *testing.T) {
 		}
 		unguarded := req
 		unguarded.Value, unguarded.Guard = "w", 0
-		if a, err := n.Ask(context.Background(), unguarded); err != nil || a.State != pool.Yes || a.Guarded {
+		if a, err := n.Ask(context.Background(), unguarded); err != nil || a.State != protocol.Yes || a.Guarded {
 			t.Errorf("without a Guard: got %+v, %v", a, err)
 		}
-		if a, err := n.Ask(context.Background(), req); err != nil || a.State != pool.Other || a.Guarded {
+		if a, err := n.Ask(context.Background(), req); err != nil || a.State != protocol.Other || a.Guarded {
 			t.Errorf("a lock that another client holds: got %+v, %v", a, err)
 		}
 		own := unguarded
@@ -83,10 +84,10 @@ func TestGuardAfterClear(t *testing.T) {
 		if a, err := n.Ask(context.Background(), own); !errors.Is(err, pool.ErrQuarantined) {
 			t.Errorf("a lock that this client holds: got %+v, %v, want ErrQuarantined", a, err)
 		}
-		unguarded.Op = pool.Release
+		unguarded.Op = protocol.Release
 		n.Ask(context.Background(), unguarded)
 		time.Sleep(time.Nanosecond)
-		if a, err := n.Ask(context.Background(), req); err != nil || a.State != pool.Yes || !a.Guarded {
+		if a, err := n.Ask(context.Background(), req); err != nil || a.State != protocol.Yes || !a.Guarded {
 			t.Errorf("after the end of the guard: got %+v, %v", a, err)
 		}
 	})
@@ -110,12 +111,12 @@ func TestCounterTTL(t *testing.T) {
 				if test.earlier {
 					fenceOf(t, n)
 				}
-				req := pool.Request{Op: pool.Acquire, Name: "n", Value: "v", Expiry: test.expiry, CounterTTL: time.Minute}
+				req := protocol.Request{Op: protocol.Acquire, Name: "n", Value: "v", Expiry: test.expiry, CounterTTL: time.Minute}
 				req.Fence = uint64(time.Now().Add(test.ahead).UnixMicro())
 				if _, err := n.Ask(t.Context(), req); err != nil {
 					t.Fatal(err)
 				}
-				ask(t, n, pool.Release)
+				ask(t, n, protocol.Release)
 				time.Sleep(test.stays + after)
 				if expired := fenceOf(t, n)%1e6 != 1; expired != (after > 0) {
 					t.Errorf("%s: after %v, expired = %v", test.name, test.stays+after, expired)

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -56,17 +57,17 @@ func FuzzNode(f *testing.F) {
 }
 
 // decodeStep decodes two bytes. It returns a request, and how long to wait before sending it.
-func decodeStep(kind, times byte, names, values [2]string) (pool.Request, time.Duration) {
+func decodeStep(kind, times byte, names, values [2]string) (protocol.Request, time.Duration) {
 	expiries := []time.Duration{-1, time.Millisecond - 1, time.Millisecond, 1999 * time.Microsecond, time.Second, time.Hour, 30 * 365 * 24 * time.Hour, math.MaxInt64}
 	waits := []time.Duration{0, 1, time.Millisecond - 1, time.Millisecond, 500 * time.Millisecond, time.Second, time.Hour, 365 * 24 * time.Hour}
-	req := pool.Request{
-		Op:      pool.Acquire + pool.Op(kind&3),
+	req := protocol.Request{
+		Op:      protocol.Acquire + protocol.Op(kind&3),
 		Name:    names[kind>>2&1],
 		Value:   values[kind>>3&1],
 		Explain: kind>>4&1 == 1,
 		Expiry:  expiries[times&7],
 	}
-	if kind>>5&1 == 1 && req.Op == pool.Release {
+	if kind>>5&1 == 1 && req.Op == protocol.Release {
 		req.RetainAs = "kept"
 	}
 	return req, waits[times>>4&7]
@@ -81,43 +82,43 @@ type record struct {
 	ends        time.Time
 }
 
-func (n *naive) ask(req pool.Request, now time.Time) (pool.Answer, bool) {
-	if req.Value == "" || req.Value == req.RetainAs || req.Expiry < time.Millisecond && (req.Op == pool.Acquire || req.Op == pool.Extend) {
-		return pool.Answer{}, false
+func (n *naive) ask(req protocol.Request, now time.Time) (protocol.Answer, bool) {
+	if req.Value == "" || req.Value == req.RetainAs || req.Expiry < time.Millisecond && (req.Op == protocol.Acquire || req.Op == protocol.Extend) {
+		return protocol.Answer{}, false
 	}
 	k := n.find(req.Name, now)
 	ends := now.Add(req.Expiry / time.Millisecond * time.Millisecond)
 	switch {
-	case k == nil && req.Op == pool.Acquire:
+	case k == nil && req.Op == protocol.Acquire:
 		*n = append(*n, record{req.Name, req.Value, ends})
-		return pool.Answer{State: pool.Yes}, true
+		return protocol.Answer{State: protocol.Yes}, true
 	case k == nil:
-		return pool.Answer{State: pool.Absent}, true
+		return protocol.Answer{State: protocol.Absent}, true
 	}
-	a := pool.Answer{State: pool.Other}
+	a := protocol.Answer{State: protocol.Other}
 	if req.RetainAs != "" && req.Expiry >= time.Millisecond {
 		if k.value == req.Value {
 			left := min(req.Expiry, math.MaxInt64-time.Millisecond) + time.Millisecond - 1
 			k.value, k.ends = req.RetainAs, now.Add(left/time.Millisecond*time.Millisecond)
 		}
 		if k.value == req.RetainAs {
-			a = pool.Answer{State: pool.Yes, Retained: true}
+			a = protocol.Answer{State: protocol.Yes, Retained: true}
 		}
 		return a, true
 	}
-	if k.value == req.Value && req.Op != pool.Acquire {
-		a.State = pool.Yes
+	if k.value == req.Value && req.Op != protocol.Acquire {
+		a.State = protocol.Yes
 	}
-	if req.Op == pool.Check || req.Op == pool.Acquire && req.Explain {
+	if req.Op == protocol.Check || req.Op == protocol.Acquire && req.Explain {
 		a.TTL = k.ends.Sub(now) / time.Millisecond * time.Millisecond
 	}
-	if req.Op == pool.Acquire && req.Explain {
+	if req.Op == protocol.Acquire && req.Explain {
 		a.Owner = k.value
 	}
 	switch {
-	case a.State == pool.Yes && req.Op == pool.Extend:
+	case a.State == protocol.Yes && req.Op == protocol.Extend:
 		k.ends = ends
-	case a.State == pool.Yes && req.Op == pool.Release:
+	case a.State == protocol.Yes && req.Op == protocol.Release:
 		k.ends = now
 	}
 	return a, true

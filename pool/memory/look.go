@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // runs counts the starts of all nodes.
@@ -15,16 +15,16 @@ var runs atomic.Uint64
 // lost locks.
 const ageOfNew = 365 * 24 * time.Hour
 
-// look serves an Acquire with [pool.Request.Look]. The caller holds mu.
-func (n *Node) look(req pool.Request, now time.Time) (a pool.Answer, err error) {
+// look serves an Acquire with [protocol.Request.Look]. The caller holds mu.
+func (n *Node) look(req protocol.Request, now time.Time) (a protocol.Answer, err error) {
 	server := n.identity()
 	listed := req.Lists(server)
-	if listed || req.Look == pool.AnyServer {
+	if listed || req.Look == protocol.AnyServer {
 		a, err = n.serveAny(req, now)
 	}
 	a.Server = server
 	if !listed {
-		a.Origin = &pool.Origin{Run: server, Age: min(now.Sub(n.cleared), ageOfNew)}
+		a.Origin = &protocol.Origin{Run: server, Age: min(now.Sub(n.cleared), ageOfNew)}
 	}
 	return a, err
 }

@@ -7,24 +7,24 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-func TestConformance(t *testing.T) { pooltest.Run(t, memory.New()) }
+func TestConformance(t *testing.T) { protocoltest.Run(t, memory.New()) }
 
 func TestQueue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { pooltest.RunQueue(t, memory.New()) })
+	synctest.Test(t, func(t *testing.T) { protocoltest.RunQueue(t, memory.New()) })
 }
 
-func TestFences(t *testing.T) { pooltest.RunFences(t, memory.New()) }
+func TestFences(t *testing.T) { protocoltest.RunFences(t, memory.New()) }
 
-func TestZeroValue(t *testing.T) { pooltest.Run(t, new(memory.Node)) }
+func TestZeroValue(t *testing.T) { protocoltest.Run(t, new(memory.Node)) }
 
-func ask(t *testing.T, n *memory.Node, op pool.Op) pool.Answer {
+func ask(t *testing.T, n *memory.Node, op protocol.Op) protocol.Answer {
 	t.Helper()
-	a, err := n.Ask(context.Background(), pool.Request{Op: op, Name: "n", Value: "v", Expiry: time.Second})
+	a, err := n.Ask(context.Background(), protocol.Request{Op: op, Name: "n", Value: "v", Expiry: time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,13 +35,13 @@ func ask(t *testing.T, n *memory.Node, op pool.Op) pool.Answer {
 func TestExpiresToTheNanosecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memory.New()
-		ask(t, n, pool.Acquire)
+		ask(t, n, protocol.Acquire)
 		time.Sleep(time.Second - 1)
-		if a := ask(t, n, pool.Check); a.State != pool.Yes {
+		if a := ask(t, n, protocol.Check); a.State != protocol.Yes {
 			t.Errorf("1ns before the expiry: got %v, want yes", a.State)
 		}
 		time.Sleep(time.Nanosecond)
-		if a := ask(t, n, pool.Check); a.State != pool.Absent {
+		if a := ask(t, n, protocol.Check); a.State != protocol.Absent {
 			t.Errorf("at the expiry: got %v, want absent", a.State)
 		}
 		if keys := n.Keys(); len(keys) != 0 {
@@ -52,12 +52,12 @@ func TestExpiresToTheNanosecond(t *testing.T) {
 
 func TestClear(t *testing.T) {
 	n := memory.New()
-	ask(t, n, pool.Acquire)
+	ask(t, n, protocol.Acquire)
 	if keys := n.Keys(); keys["n"] != "v" {
 		t.Errorf("Keys() = %v, want n: v", keys)
 	}
 	n.Clear()
-	if a := ask(t, n, pool.Check); a.State != pool.Absent {
+	if a := ask(t, n, protocol.Check); a.State != protocol.Absent {
 		t.Errorf("after Clear: got %v, want absent", a.State)
 	}
 }
@@ -84,20 +84,20 @@ func TestRetainNotifies(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				go n.Listen(ctx, "in", func() {}, func(value string) { got = append(got, value) })
 				synctest.Wait()
-				ask := func(req pool.Request) {
+				ask := func(req protocol.Request) {
 					t.Helper()
 					req.Name, req.Expiry, req.Inbox = "n", time.Second, "in"
 					if _, err := n.Ask(t.Context(), req); err != nil {
 						t.Fatal(err)
 					}
 				}
-				ask(pool.Request{Op: pool.Acquire, Value: "holder"})
+				ask(protocol.Request{Op: protocol.Acquire, Value: "holder"})
 				for _, value := range []string{"first", "polls", "listens", "last"} {
 					time.Sleep(time.Nanosecond)
-					ask(pool.Request{Op: pool.Acquire, Value: value, Wait: true, Listens: value == "listens" || value == "last"})
+					ask(protocol.Request{Op: protocol.Acquire, Value: value, Wait: true, Listens: value == "listens" || value == "last"})
 				}
-				ask(pool.Request{Op: pool.Extend, Value: "holder"})
-				ask(pool.Request{Op: pool.Release, Value: test.value, Again: true, RetainAs: "kept", RetainUntil: time.Now().Add(test.left)})
+				ask(protocol.Request{Op: protocol.Extend, Value: "holder"})
+				ask(protocol.Request{Op: protocol.Release, Value: test.value, Again: true, RetainAs: "kept", RetainUntil: time.Now().Add(test.left)})
 				synctest.Wait()
 				cancel()
 				synctest.Wait()

@@ -3,15 +3,15 @@ package memory
 import (
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/waitqueue"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // offerPermits serves a request that has the field Permits. The caller holds mu.
-func (n *Node) offerPermits(req pool.Request, now time.Time) pool.Answer {
+func (n *Node) offerPermits(req protocol.Request, now time.Time) protocol.Answer {
 	q := n.permits[req.Name]
 	a := q.Serve(n.server(now), req, func(permit int) (time.Duration, bool) {
-		k, found := n.find(pool.PermitKey(req.Name, permit), now)
+		k, found := n.find(protocol.PermitKey(req.Name, permit), now)
 		return k.left(now), found
 	})
 	switch {
@@ -26,14 +26,14 @@ func (n *Node) offerPermits(req pool.Request, now time.Time) pool.Answer {
 }
 
 // pass serves a release that has the field Pass. The caller holds mu.
-func (n *Node) pass(req pool.Request, now time.Time) (pool.Answer, error) {
+func (n *Node) pass(req protocol.Request, now time.Time) (protocol.Answer, error) {
 	a, err := n.serve(req, now)
 	p := req.Pass
-	applies := req.HandOver && pool.HasHelperKeys(p.Name) && req.Name == pool.PermitKey(p.Name, p.Permit)
+	applies := req.HandOver && protocol.HasHelperKeys(p.Name) && req.Name == protocol.PermitKey(p.Name, p.Permit)
 	if err != nil || !applies {
 		return a, err
 	}
-	leave := &pool.PermitRequest{Permits: p.Permits, First: p.Permit, Count: 1, Leave: true}
-	a.Permits = n.offerPermits(pool.Request{Name: p.Name, Value: p.Value, Permits: leave}, now).Permits
+	leave := &protocol.PermitRequest{Permits: p.Permits, First: p.Permit, Count: 1, Leave: true}
+	a.Permits = n.offerPermits(protocol.Request{Name: p.Name, Value: p.Value, Permits: leave}, now).Permits
 	return a, nil
 }

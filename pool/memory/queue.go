@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/waitqueue"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // Queues returns all wait queues, keyed by lock name. A wait queue is a list of the values of the
@@ -61,7 +61,7 @@ func (n *Node) publish(inbox, value string) int {
 
 // handOver hands the lock to a waiting client. It returns false if no client receives the lock.
 // The caller holds mu.
-func (n *Node) handOver(req pool.Request, now time.Time) (handed bool) {
+func (n *Node) handOver(req protocol.Request, now time.Time) (handed bool) {
 	if len(n.queues[req.Name]) == 0 {
 		return false
 	}
@@ -76,10 +76,10 @@ func (n *Node) handOver(req pool.Request, now time.Time) (handed bool) {
 
 // deferToFirst reserves a free lock for the first waiting client if req asks for that, and returns the results of find. The
 // caller holds mu.
-func (n *Node) deferToFirst(req pool.Request, now time.Time) (key, bool) {
+func (n *Node) deferToFirst(req protocol.Request, now time.Time) (key, bool) {
 	n.inQueue(req.Name, now, func(q *waitqueue.Queue, s waitqueue.Server) {
 		if first := q.Defer(s, req); first != "" {
-			n.set(req.Name, first, now.Add(pool.Reservation))
+			n.set(req.Name, first, now.Add(protocol.Reservation))
 		}
 	})
 	return n.find(req.Name, now)
@@ -87,17 +87,17 @@ func (n *Node) deferToFirst(req pool.Request, now time.Time) (key, bool) {
 
 // retain handles a Release that has RetainAs set, which keeps the key instead of deleting it. The
 // caller holds mu.
-func (n *Node) retain(req pool.Request, k key, now time.Time) pool.Answer {
-	a, shortened := pool.Answer{State: pool.Yes, Retained: true}, false
+func (n *Node) retain(req protocol.Request, k key, now time.Time) protocol.Answer {
+	a, shortened := protocol.Answer{State: protocol.Yes, Retained: true}, false
 	switch k.value {
 	case req.Value:
 		n.set(req.Name, req.RetainAs, ends(req, now))
 		shortened = ends(req, now).Before(k.ends)
 	case req.RetainAs: // an earlier attempt has already changed the key's value
 	case "":
-		a = pool.Answer{State: pool.Absent}
+		a = protocol.Answer{State: protocol.Absent}
 	default:
-		a = pool.Answer{State: pool.Other}
+		a = protocol.Answer{State: protocol.Other}
 	}
 	n.inQueue(req.Name, now, func(q *waitqueue.Queue, s waitqueue.Server) {
 		if req.Again && q.Withdraw(req) || shortened {
@@ -107,7 +107,7 @@ func (n *Node) retain(req pool.Request, k key, now time.Time) pool.Answer {
 	return a
 }
 
-// Listen implements [pool.Listener].
+// Listen implements [protocol.Listener].
 func (n *Node) Listen(ctx context.Context, inbox string, up func(), handed func(value string)) error {
 	in := &mailbox{full: make(chan struct{}, 1)}
 	n.mu.Lock()

@@ -7,27 +7,27 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
-var _ pool.Reader = (*Node)(nil)
+var _ protocol.Reader = (*Node)(nil)
 
-// Read implements [pool.Reader]. It returns immediately.
-func (n *Node) Read(ctx context.Context, req pool.Request) (pool.Entry, error) {
+// Read implements [protocol.Reader]. It returns immediately.
+func (n *Node) Read(ctx context.Context, req protocol.Request) (protocol.Entry, error) {
 	if err := answers(ctx); err != nil {
-		return pool.Entry{}, err
+		return protocol.Entry{}, err
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.entry(req.Name, time.Now()), nil
 }
 
-// Scan implements [pool.Reader]. It reports all entries in one page.
-func (n *Node) Scan(ctx context.Context, req pool.Request, page func([]pool.Entry)) error {
+// Scan implements [protocol.Reader]. It reports all entries in one page.
+func (n *Node) Scan(ctx context.Context, req protocol.Request, page func([]protocol.Entry)) error {
 	if err := answers(ctx); err != nil {
 		return err
 	}
-	var entries []pool.Entry
+	var entries []protocol.Entry
 	n.mu.Lock()
 	now := time.Now()
 	for name := range n.keys {
@@ -44,13 +44,13 @@ func (n *Node) Scan(ctx context.Context, req pool.Request, page func([]pool.Entr
 }
 
 // entry returns the entry of a lock. The caller holds mu.
-func (n *Node) entry(name string, now time.Time) pool.Entry {
+func (n *Node) entry(name string, now time.Time) protocol.Entry {
 	k, found := n.find(name, now)
 	if !found {
-		return pool.Entry{Name: name}
+		return protocol.Entry{Name: name}
 	}
-	return pool.Entry{
+	return protocol.Entry{
 		Name: name, Held: true, Value: k.value, TTL: max(k.left(now), time.Millisecond), Waiting: len(n.queues[name]),
-		Readers: pool.NewReaderIDs(slices.Sorted(maps.Keys(k.readers))),
+		Readers: protocol.NewReaderIDs(slices.Sorted(maps.Keys(k.readers))),
 	}
 }

@@ -3,43 +3,43 @@ package memory
 import (
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/waitqueue"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // serveReader serves a request with AsReader. The caller holds mu.
-func (n *Node) serveReader(req pool.Request, now time.Time) (pool.Answer, error) {
+func (n *Node) serveReader(req protocol.Request, now time.Time) (protocol.Answer, error) {
 	k, found := n.find(req.Name, now)
 	expires, reads := k.readers[req.Value]
 	switch {
 	case found && k.readers == nil && k.value != req.Value: // a writer holds the lock
 		return n.serve(req, now)
-	case req.Op == pool.Acquire:
+	case req.Op == protocol.Acquire:
 		return n.join(req, k, now)
-	case req.Op == pool.Release && reads:
+	case req.Op == protocol.Release && reads:
 		n.depart(req, k.readers, now)
-		return pool.Answer{State: pool.Yes}, nil
-	case req.Op == pool.Release:
+		return protocol.Answer{State: protocol.Yes}, nil
+	case req.Op == protocol.Release:
 		return n.serve(req, now)
 	case !reads:
-		return pool.Answer{State: pool.Absent}, nil
-	case req.Op == pool.Check:
+		return protocol.Answer{State: protocol.Absent}, nil
+	case req.Op == protocol.Check:
 		expires = lengthened(expires, req, now)
 		k.readers[req.Value] = expires
 		n.mark(req.Name, k.readers)
-		return pool.Answer{State: pool.Yes, TTL: key{ends: expires}.left(now)}, nil
+		return protocol.Answer{State: protocol.Yes, TTL: key{ends: expires}.left(now)}, nil
 	}
 	k.readers[req.Value] = ends(req, now)
 	n.mark(req.Name, k.readers)
-	return pool.Answer{State: pool.Yes}, nil
+	return protocol.Answer{State: protocol.Yes}, nil
 }
 
 // join serves the Acquire of a reader if no writer holds the lock. The caller holds mu.
-func (n *Node) join(req pool.Request, k key, now time.Time) (pool.Answer, error) {
+func (n *Node) join(req protocol.Request, k key, now time.Time) (protocol.Answer, error) {
 	if err := n.quarantine(req.Guard, now); err != nil {
-		return pool.Answer{}, err
+		return protocol.Answer{}, err
 	}
-	a := pool.Answer{State: pool.Yes, Guarded: req.Guard > 0}
+	a := protocol.Answer{State: protocol.Yes, Guarded: req.Guard > 0}
 	if _, reads := k.readers[req.Value]; reads {
 		a.Owner = req.Value
 	} else if writer := n.writerBefore(req, k, now); writer != "" {
@@ -59,38 +59,38 @@ func (n *Node) join(req pool.Request, k key, now time.Time) (pool.Answer, error)
 	})
 	n.mark(req.Name, k.readers)
 	if req.Wait {
-		a.Place = pool.Joined
+		a.Place = protocol.Joined
 	}
 	return a, nil
 }
 
 // writerBefore returns the value of a writer that the reader must wait for, or "". If there is such a writer, a free
 // lock is reserved for the first client in the queue. The caller holds mu.
-func (n *Node) writerBefore(req pool.Request, k key, now time.Time) (writer string) {
+func (n *Node) writerBefore(req protocol.Request, k key, now time.Time) (writer string) {
 	if k.value == req.Value {
 		return ""
 	}
 	n.inQueue(req.Name, now, func(q *waitqueue.Queue, s waitqueue.Server) {
 		writer = q.WriterBefore(s, req)
 		if writer != "" && k.value == "" {
-			n.set(req.Name, q.TakeFirst(s), now.Add(pool.Reservation))
+			n.set(req.Name, q.TakeFirst(s), now.Add(protocol.Reservation))
 		}
 	})
 	return writer
 }
 
 // depart removes a reader. The last reader releases the lock like a writer. The caller holds mu.
-func (n *Node) depart(req pool.Request, readers waitqueue.Readers, now time.Time) {
+func (n *Node) depart(req protocol.Request, readers waitqueue.Readers, now time.Time) {
 	delete(readers, req.Value)
 	if len(readers) > 0 {
 		n.mark(req.Name, readers)
 	} else {
-		n.set(req.Name, req.Value, now.Add(pool.Reservation))
+		n.set(req.Name, req.Value, now.Add(protocol.Reservation))
 	}
 	n.serve(req, now)
 }
 
 // mark stores the marker, which lasts as long as the last reader. The caller holds mu.
 func (n *Node) mark(name string, readers waitqueue.Readers) {
-	n.store(name, key{pool.ReadersMarker, readers.Last(), readers})
+	n.store(name, key{protocol.ReadersMarker, readers.Last(), readers})
 }

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
-var _ pool.Registrar = (*Node)(nil)
+var _ protocol.Registrar = (*Node)(nil)
 
 // registrations contains the node's name and the configurations of its clients.
 type registrations struct {
@@ -19,10 +19,10 @@ type registrations struct {
 	configurations map[string]time.Time // the time at which each configuration expires
 }
 
-// Register implements [pool.Registrar]. It returns immediately.
-func (n *Node) Register(ctx context.Context, m pool.Registration) (pool.Registrations, error) {
+// Register implements [protocol.Registrar]. It returns immediately.
+func (n *Node) Register(ctx context.Context, m protocol.Registration) (protocol.Registrations, error) {
 	if err := ctx.Err(); err != nil {
-		return pool.Registrations{}, pool.NotSent(err)
+		return protocol.Registrations{}, protocol.NotSent(err)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -38,7 +38,7 @@ func (n *Node) Register(ctx context.Context, m pool.Registration) (pool.Registra
 				k.since = time.Time{}
 			}
 		}
-		k.ends = now.Add(pool.NameTTL)
+		k.ends = now.Add(protocol.NameTTL)
 	}
 	maps.DeleteFunc(k.configurations, func(_ string, until time.Time) bool { return !now.Before(until) })
 	if m.Configuration != "" {
@@ -47,7 +47,7 @@ func (n *Node) Register(ctx context.Context, m pool.Registration) (pool.Registra
 		}
 		k.configurations[m.Configuration] = now.Add(m.TTL)
 	}
-	answer := pool.Registrations{Name: k.name, Configurations: slices.Sorted(maps.Keys(k.configurations))}
+	answer := protocol.Registrations{Name: k.name, Configurations: slices.Sorted(maps.Keys(k.configurations))}
 	if k.name != "" {
 		answer.Age = now.Sub(k.since)
 	}

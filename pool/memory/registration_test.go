@@ -5,17 +5,17 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 func TestRegister(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memory.New()
-		pooltest.RunRegistrar(t, n)
+		protocoltest.RunRegistrar(t, n)
 		n.Clear()
-		pooltest.RunRegistrarKnown(t, n)
+		protocoltest.RunRegistrarKnown(t, n)
 	})
 }
 
@@ -24,28 +24,28 @@ func TestRegister(t *testing.T) {
 func TestRegistrationsExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memory.New()
-		register := func(m pool.Registration) pool.Registrations {
+		register := func(m protocol.Registration) protocol.Registrations {
 			a, err := n.Register(t.Context(), m)
 			if err != nil {
 				t.Fatal(err)
 			}
 			return a
 		}
-		register(pool.Registration{Name: "a", Configuration: "c", TTL: time.Minute})
+		register(protocol.Registration{Name: "a", Configuration: "c", TTL: time.Minute})
 		time.Sleep(time.Minute - 1)
-		if a := register(pool.Registration{}); len(a.Configurations) != 1 || a.Age != time.Minute-1 {
+		if a := register(protocol.Registration{}); len(a.Configurations) != 1 || a.Age != time.Minute-1 {
 			t.Errorf("1ns before the configuration expires: got %+v", a)
 		}
 		time.Sleep(time.Nanosecond)
-		if a := register(pool.Registration{Name: "b"}); len(a.Configurations) != 0 || a.Name != "a" {
+		if a := register(protocol.Registration{Name: "b"}); len(a.Configurations) != 0 || a.Name != "a" {
 			t.Errorf("when the configuration expires: got %+v", a)
 		}
-		time.Sleep(pool.NameTTL - 1)
-		if a := register(pool.Registration{}); a.Name != "a" {
+		time.Sleep(protocol.NameTTL - 1)
+		if a := register(protocol.Registration{}); a.Name != "a" {
 			t.Errorf("1ns before the name expires: got %+v", a)
 		}
 		time.Sleep(time.Nanosecond)
-		if a := register(pool.Registration{}); a.Name != "" || a.Age != 0 {
+		if a := register(protocol.Registration{}); a.Name != "" || a.Age != 0 {
 			t.Errorf("when the name expires: got %+v", a)
 		}
 	})

@@ -11,7 +11,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch/internal/driver"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // replyWait is how long a connection may still wait for its reply after the caller has given up.
@@ -26,7 +26,7 @@ func (c *commander) send(call *driver.ClientCall) (reply any, resent bool, err e
 	}
 	defer conn.Close()
 	if !call.Begin() {
-		return nil, false, pool.NotSent(context.Canceled)
+		return nil, false, protocol.NotSent(context.Canceled)
 	}
 	call.Connected()
 	busy := &busyConn{conn: conn}

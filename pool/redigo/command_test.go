@@ -11,8 +11,8 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // A conn simulates the connection to a server. Each Read runs the callback, and then returns the
@@ -122,7 +122,7 @@ func TestBatchWithRejectedCommand(t *testing.T) {
 }
 
 func TestBatchLeavesReplica(t *testing.T) {
-	server := pooltest.NewServer(t)
+	server := protocoltest.NewServer(t)
 	server.Answer("SET", "-READONLY You can't write against a read only replica.")
 	p := &redis.Pool{MaxIdle: 1, Dial: func() (redis.Conn, error) { return redis.Dial("tcp", server.Addr()) }}
 	defer p.Close()

@@ -15,8 +15,9 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
@@ -32,7 +33,7 @@ func FuzzNames(f *testing.F) {
 	f.Add("n", "1", "N", "01", false, false)
 	f.Add(strings.Repeat("long ", 2000), "v", strings.Repeat("long ", 2000)+"!", strings.Repeat("v", 2000), false, true)
 
-	s := pooltest.NewServer(f)
+	s := protocoltest.NewServer(f)
 	node := opened(f, kinds["Dial"](s.Addr()))
 	server, err := net.Dial("tcp", s.Addr())
 	if err != nil {
@@ -48,9 +49,9 @@ func FuzzNames(f *testing.F) {
 			ctx, cancel = context.WithCancel(ctx)
 			defer cancel()
 		}
-		want := func(state pool.State, op pool.Op, name, value string) {
+		want := func(state protocol.State, op protocol.Op, name, value string) {
 			t.Helper()
-			req := pool.Request{Op: op, Name: name, Value: value, Expiry: time.Hour, Timeout: 30 * time.Second, Explain: explain}
+			req := protocol.Request{Op: op, Name: name, Value: value, Expiry: time.Hour, Timeout: 30 * time.Second, Explain: explain}
 			a, err := node.Ask(ctx, req)
 			switch {
 			case value == "" && !errors.Is(err, pool.ErrNotSent):
@@ -61,7 +62,7 @@ func FuzzNames(f *testing.F) {
 		}
 		holds := func(state int, name, value string) { // checks the key directly on the server
 			t.Helper()
-			check := []string{"EVAL", pool.Scripts()["check"].Text, "1", name, value}
+			check := []string{"EVAL", protocol.Scripts()["check"].Text, "1", name, value}
 			command := fmt.Sprintf("*%d\r\n", len(check))
 			for _, word := range check {
 				command += fmt.Sprintf("$%d\r\n", len(word)) + word + "\r\n"
@@ -84,31 +85,31 @@ func FuzzNames(f *testing.F) {
 
 		defer func() { // all runs share the server
 			for _, left := range []string{name, otherName} {
-				node.Ask(ctx, pool.Request{Op: pool.Release, Name: left, Value: value, Timeout: 30 * time.Second})
+				node.Ask(ctx, protocol.Request{Op: protocol.Release, Name: left, Value: value, Timeout: 30 * time.Second})
 			}
 		}()
 
-		want(pool.Yes, pool.Acquire, name, value)
-		want(pool.Other, pool.Acquire, name, value)
+		want(protocol.Yes, protocol.Acquire, name, value)
+		want(protocol.Other, protocol.Acquire, name, value)
 		if value == "" {
 			return
 		}
 		holds(1, name, value)
 		if otherName != name {
 			holds(-1, otherName, value)
-			want(pool.Absent, pool.Check, otherName, value)
-			want(pool.Yes, pool.Acquire, otherName, value)
-			want(pool.Yes, pool.Release, otherName, value)
+			want(protocol.Absent, protocol.Check, otherName, value)
+			want(protocol.Yes, protocol.Acquire, otherName, value)
+			want(protocol.Yes, protocol.Release, otherName, value)
 		}
 		if otherValue != value {
-			for _, op := range []pool.Op{pool.Acquire, pool.Check, pool.Extend, pool.Release} {
-				want(pool.Other, op, name, otherValue)
+			for _, op := range []protocol.Op{protocol.Acquire, protocol.Check, protocol.Extend, protocol.Release} {
+				want(protocol.Other, op, name, otherValue)
 			}
 		}
-		want(pool.Yes, pool.Check, name, value)
-		want(pool.Yes, pool.Extend, name, value)
+		want(protocol.Yes, protocol.Check, name, value)
+		want(protocol.Yes, protocol.Extend, name, value)
 		holds(1, name, value)
-		want(pool.Yes, pool.Release, name, value)
+		want(protocol.Yes, protocol.Release, name, value)
 		holds(-1, name, value)
 	})
 }
@@ -148,16 +149,16 @@ func FuzzReplies(f *testing.F) {
 			return redis.NewConn(c, 0, 0), nil
 		}}
 		defer p.Close()
-		req := pool.Request{Op: pool.Acquire + pool.Op(op%4), Name: "n", Value: "v", Expiry: time.Hour, Explain: explain}
+		req := protocol.Request{Op: protocol.Acquire + protocol.Op(op%4), Name: "n", Value: "v", Expiry: time.Hour, Explain: explain}
 		a, err := redigo.NewPool(p).Ask(context.Background(), req)
 		switch most := 3 * (1 + p.MaxIdle + 1); {
 		case dials > most:
 			t.Errorf("%d connections were made, want at most %d", dials, most)
 		case err != nil && (a.State != 0 || a.TTL != 0), err == nil && a.State == 0:
 			t.Errorf("got %v, %v", a, err)
-		case a.State == pool.Yes && !yes.Match(first) && !yes.Match(second):
+		case a.State == protocol.Yes && !yes.Match(first) && !yes.Match(second):
 			t.Errorf("got yes, but no reply justifies that")
-		case a.TTL < 0 && a.TTL != pool.NoExpiry:
+		case a.TTL < 0 && a.TTL != protocol.NoExpiry:
 			t.Errorf("got the time to live %v", a.TTL)
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -72,7 +73,7 @@ func TestPartialConnectionReceives(t *testing.T) {
 	if got, err := receive(new(receiving), time.Now()); got != "OK" {
 		t.Errorf("with Receive: got %v, %v, want OK", got, err)
 	}
-	if _, err := receive(new(partial), time.Now()); !errors.Is(err, pool.ErrUnsupported) {
+	if _, err := receive(new(partial), time.Now()); !errors.Is(err, protocol.ErrUnsupported) {
 		t.Errorf("without Receive: got %v, want ErrUnsupported", err)
 	}
 }
@@ -80,7 +81,7 @@ func TestPartialConnectionReceives(t *testing.T) {
 func TestPartialConnectionIsClosedIfItCannotSubscribe(t *testing.T) {
 	conn := new(partial)
 	c := newCommander(&redis.Pool{Dial: func() (redis.Conn, error) { return conn, nil }})
-	if err := c.Subscribe(t.Context(), "inbox", nil, nil); !errors.Is(err, pool.ErrNoNotifications) || conn.closes != 1 {
+	if err := c.Subscribe(t.Context(), "inbox", nil, nil); !errors.Is(err, protocol.ErrNoNotifications) || conn.closes != 1 {
 		t.Errorf("got %v after %d calls of Close, want ErrNoNotifications after 1", err, conn.closes)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
@@ -43,8 +43,8 @@ func (c grantingConn) DoContext(ctx context.Context, command string, args ...any
 	switch {
 	case command == "SET":
 		return "OK", nil
-	case command == "EVALSHA" && args[0] == pool.Scripts()["wait"].Hash:
-		return []any{int64(1), int64(0), int64(pool.Joined), "", "", int64(1)}, nil
+	case command == "EVALSHA" && args[0] == protocol.Scripts()["wait"].Hash:
+		return []any{int64(1), int64(0), int64(protocol.Joined), "", "", int64(1)}, nil
 	}
 	return int64(1), nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/nilable"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -63,7 +64,7 @@ func NewBatchingPool(p Pool) pool.Pool {
 }
 
 // node returns a node that sends its commands through front, which is c or passes them to c.
-func (c *commander) node(front pool.Commander) *driver.Node {
+func (c *commander) node(front protocol.Commander) *driver.Node {
 	n := driver.NewNode(c.pool, c.shared, c.State, front)
 	n.Known = c.own != nil
 	n.Client.HasQueue = c.Pooled
@@ -80,12 +81,12 @@ type commander struct {
 	driver.Sender
 	pool   Pool
 	own    *redis.Pool // the only *redis.Pool that the pool field is or contains, or nil
-	shared any         // see [pool.Sharer]
+	shared any         // see [protocol.Sharer]
 }
 
 var (
-	_ driver.Batcher = (*commander)(nil)
-	_ pool.Limited   = (*commander)(nil)
+	_ driver.Batcher   = (*commander)(nil)
+	_ protocol.Limited = (*commander)(nil)
 )
 
 func newCommander(p Pool) *commander {
@@ -96,7 +97,7 @@ func newCommander(p Pool) *commander {
 	return c
 }
 
-// Connections implements [pool.Limited].
+// Connections implements [protocol.Limited].
 func (c *commander) Connections() int {
 	if c.own == nil {
 		return 0
@@ -104,7 +105,7 @@ func (c *commander) Connections() int {
 	return max(c.own.MaxActive, 0)
 }
 
-// Idle implements [pool.Commander].
+// Idle implements [protocol.Commander].
 func (c *commander) Idle() int {
 	if c.own == nil {
 		return driver.AssumedIdle
@@ -143,7 +144,7 @@ func notSent(err error) error {
 	if errors.As(err, &refusal) { // for example because of a wrong password
 		err = &pool.ServerError{Message: string(refusal), Err: err}
 	}
-	return pool.NotSent(driver.ClientClosed(err))
+	return protocol.NotSent(driver.ClientClosed(err))
 }
 
 // plain converts the byte slices in a reply into strings.

@@ -13,8 +13,9 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
@@ -92,7 +93,7 @@ func TestConformance(t *testing.T) {
 	for _, kind := range []string{"limited", "another's connections"} {
 		t.Run("batching/"+kind, func(t *testing.T) {
 			t.Parallel()
-			pooltest.RunNetwork(t, pooltest.NewServer(t).Addr(), func(t testing.TB, addr string) pool.Pool {
+			protocoltest.RunNetwork(t, protocoltest.NewServer(t).Addr(), func(t testing.TB, addr string) pool.Pool {
 				p := kinds[kind](addr)
 				t.Cleanup(func() { p.(io.Closer).Close() })
 				return redigo.NewBatchingPool(p)
@@ -102,7 +103,7 @@ func TestConformance(t *testing.T) {
 	for kind, newPool := range kinds {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			pooltest.RunNetwork(t, pooltest.NewServer(t).Addr(), func(t testing.TB, addr string) pool.Pool {
+			protocoltest.RunNetwork(t, protocoltest.NewServer(t).Addr(), func(t testing.TB, addr string) pool.Pool {
 				return opened(t, newPool(addr))
 			})
 		})
@@ -115,8 +116,8 @@ func TestListening(t *testing.T) {
 		return func(t *testing.T) {
 			t.Parallel()
 			dial := func(t testing.TB, addr string) pool.Pool { return opened(t, newPool(addr)) }
-			pooltest.RunListening(t, pooltest.NewServer(t).Addr(), dial)
-			pooltest.RunNoNotifications(t, dial)
+			protocoltest.RunListening(t, protocoltest.NewServer(t).Addr(), dial)
+			protocoltest.RunNoNotifications(t, dial)
 		}
 	}
 	for _, kind := range []string{"Dial", "DialContext", "handshake", "no idle connections", "another's pool"} {
@@ -127,7 +128,7 @@ func TestListening(t *testing.T) {
 			return redis.Dial("tcp", addr, redis.DialReadTimeout(time.Second)) // this must not end the subscription
 		}}
 	}))
-	addr := pooltest.NewServer(t).Addr()
+	addr := protocoltest.NewServer(t).Addr()
 	type router struct {
 		redigo.Pool
 		other redigo.Pool
@@ -136,8 +137,8 @@ func TestListening(t *testing.T) {
 		"another's connections": opened(t, kinds["another's connections"](addr)),
 		"two pools":             redigo.NewPool(router{kinds["Dial"](addr), kinds["Dial"](addr)}),
 	} {
-		err := p.(pool.Listener).Listen(t.Context(), "inbox", func() { t.Errorf("%s: up", kind) }, func(string) {})
-		if !errors.Is(err, pool.ErrNoNotifications) {
+		err := p.(protocol.Listener).Listen(t.Context(), "inbox", func() { t.Errorf("%s: up", kind) }, func(string) {})
+		if !errors.Is(err, protocol.ErrNoNotifications) {
 			t.Errorf("%s: got %v, want ErrNoNotifications", kind, err)
 		}
 	}
@@ -155,7 +156,7 @@ func TestNewPoolOfNil(t *testing.T) {
 // Two nodes have the same ID if they use the same redis.Pool.
 func TestID(t *testing.T) {
 	p, q := &redis.Pool{}, &redis.Pool{}
-	id := func(p *redis.Pool) any { return redigo.NewPool(p).(pool.Identified).ID() }
+	id := func(p *redis.Pool) any { return redigo.NewPool(p).(protocol.Identified).ID() }
 	if id(p) != id(p) {
 		t.Error("two nodes with the same pool have different IDs")
 	}
@@ -165,7 +166,7 @@ func TestID(t *testing.T) {
 }
 
 func TestCommandCount(t *testing.T) {
-	pooltest.RunCommands(t, func(t testing.TB, addr string) pool.Pool { return opened(t, kinds["Dial"](addr)) })
+	protocoltest.RunCommands(t, func(t testing.TB, addr string) pool.Pool { return opened(t, kinds["Dial"](addr)) })
 }
 
 // If the dial function hangs and does not support contexts, calls still return in time. A Locker does not leave a
@@ -207,7 +208,7 @@ func (lateContext) Deadline() (time.Time, bool) { return time.Now(), true }
 // The dial function can time out a moment before the context is done.
 func TestDialTimesOutBeforeTheContext(t *testing.T) {
 	node := opened(t, &redis.Pool{DialContext: func(context.Context) (redis.Conn, error) { return nil, errors.New("i/o timeout") }})
-	_, err := node.Ask(lateContext{context.Background()}, pool.Request{Op: pool.Check, Name: "n", Value: "v"})
+	_, err := node.Ask(lateContext{context.Background()}, protocol.Request{Op: protocol.Check, Name: "n", Value: "v"})
 	if !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, pool.ErrNotSent) {
 		t.Errorf("got %v, want the context's error and ErrNotSent", err)
 	}
@@ -216,14 +217,14 @@ func TestDialTimesOutBeforeTheContext(t *testing.T) {
 // If the dial function returns a connection after the call has timed out, the connection is
 // returned to the pool.
 func TestLateConnectionIsReturned(t *testing.T) {
-	s := pooltest.NewServer(t)
+	s := protocoltest.NewServer(t)
 	release := make(chan struct{})
 	p := &redis.Pool{MaxIdle: 1, MaxActive: 1, Dial: func() (redis.Conn, error) {
 		<-release
 		return redis.Dial("tcp", s.Addr())
 	}}
 	node := opened(t, p)
-	check := pool.Request{Op: pool.Check, Name: "n", Value: "v", Timeout: 20 * time.Millisecond}
+	check := protocol.Request{Op: protocol.Check, Name: "n", Value: "v", Timeout: 20 * time.Millisecond}
 	if _, err := node.Ask(context.Background(), check); !errors.Is(err, pool.ErrNoAnswer) || !errors.Is(err, pool.ErrNotSent) {
 		t.Fatalf("got %v, want ErrNoAnswer and ErrNotSent", err)
 	}
@@ -240,8 +241,8 @@ func TestLateConnectionIsReturned(t *testing.T) {
 }
 
 func TestConnectionRefused(t *testing.T) {
-	node := opened(t, kinds["Dial"](pooltest.UnusedAddr(t)))
-	_, err := node.Ask(context.Background(), pool.Request{Op: pool.Check, Name: "n", Value: "v", Timeout: 30 * time.Second})
+	node := opened(t, kinds["Dial"](protocoltest.UnusedAddr(t)))
+	_, err := node.Ask(context.Background(), protocol.Request{Op: protocol.Check, Name: "n", Value: "v", Timeout: 30 * time.Second})
 	var dial *net.OpError
 	if !errors.Is(err, pool.ErrNotSent) || !errors.As(err, &dial) {
 		t.Errorf("got %v, want the dial error and ErrNotSent", err)
@@ -249,10 +250,10 @@ func TestConnectionRefused(t *testing.T) {
 }
 
 func TestClosedPool(t *testing.T) {
-	p := kinds["Dial"](pooltest.NewServer(t).Addr())
+	p := kinds["Dial"](protocoltest.NewServer(t).Addr())
 	node := redigo.NewPool(p)
 	p.(*redis.Pool).Close()
-	_, err := node.Ask(t.Context(), pool.Request{Op: pool.Check, Name: "n", Value: "v"})
+	_, err := node.Ask(t.Context(), protocol.Request{Op: protocol.Check, Name: "n", Value: "v"})
 	if !errors.Is(err, pool.ErrClientClosed) {
 		t.Errorf("got %v, want ErrClientClosed", err)
 	}
@@ -261,25 +262,25 @@ func TestClosedPool(t *testing.T) {
 // If the server refuses a new connection, for example because of a wrong password, the error
 // contains the server's reply.
 func TestWrongPassword(t *testing.T) {
-	server := pooltest.NewServer(t)
+	server := protocoltest.NewServer(t)
 	server.Answer("AUTH", "-WRONGPASS invalid username-password pair or user is disabled.")
 	p := &redis.Pool{Dial: func() (redis.Conn, error) { return redis.Dial("tcp", server.Addr(), redis.DialPassword("wrong")) }}
 	defer p.Close()
-	_, err := redigo.NewPool(p).Ask(t.Context(), pool.Request{Op: pool.Check, Name: "n", Value: "v"})
-	if _, permanent := pool.Remedy(err); !permanent || !errors.Is(err, pool.ErrNotSent) {
+	_, err := redigo.NewPool(p).Ask(t.Context(), protocol.Request{Op: protocol.Check, Name: "n", Value: "v"})
+	if _, permanent := protocol.Remedy(err); !permanent || !errors.Is(err, pool.ErrNotSent) {
 		t.Errorf("got %v, want the server's error and ErrNotSent", err)
 	}
 }
 
 func TestNegativeWaitJoinsBehindALaterClient(t *testing.T) {
-	addr := pooltest.NewServer(t).Addr()
+	addr := protocoltest.NewServer(t).Addr()
 	node := opened(t, &redis.Pool{Dial: func() (redis.Conn, error) { return redis.Dial("tcp", addr) }})
 	for _, client := range []struct {
 		value  string
 		waited time.Duration
 		place  int
-	}{{"holder", 0, pool.Joined}, {"a", -3 * time.Hour, 1}, {"b", 0, 1}, {"a", 0, 2}} {
-		req := pool.Request{Op: pool.Acquire, Name: "k", Value: client.value, Expiry: time.Hour, Wait: true, Again: true, Waited: client.waited}
+	}{{"holder", 0, protocol.Joined}, {"a", -3 * time.Hour, 1}, {"b", 0, 1}, {"a", 0, 2}} {
+		req := protocol.Request{Op: protocol.Acquire, Name: "k", Value: client.value, Expiry: time.Hour, Wait: true, Again: true, Waited: client.waited}
 		if a, err := node.Ask(t.Context(), req); a.Place != client.place || err != nil {
 			t.Errorf("%s: got %+v, %v, want the place %d", client.value, a, err, client.place)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
@@ -31,7 +32,7 @@ func TestSilence(t *testing.T) {
 }
 
 func TestPoolSize(t *testing.T) {
-	if got := redigo.NewBatchingPool(kinds["limited"]("")).(pool.Sized).PoolSize(); got != 2 {
+	if got := redigo.NewBatchingPool(kinds["limited"]("")).(protocol.Sized).PoolSize(); got != 2 {
 		t.Errorf("got %d, want 2", got)
 	}
 }

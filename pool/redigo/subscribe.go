@@ -10,12 +10,12 @@ import (
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/driver/keepopen"
 	"github.com/redlatch/redlatch/internal/nilable"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
-var _ pool.Subscriber = (*commander)(nil)
+var _ protocol.Subscriber = (*commander)(nil)
 
-// Subscribe implements [pool.Subscriber]. It opens a separate connection with the dial function of
+// Subscribe implements [protocol.Subscriber]. It opens a separate connection with the dial function of
 // the pool. This connection does not count towards the pool's limits.
 //
 // Subscribe returns ErrNoNotifications if the connection does not support timeouts. It also returns
@@ -23,7 +23,7 @@ var _ pool.Subscriber = (*commander)(nil)
 func (c *commander) Subscribe(ctx context.Context, channel string, subscribed func(), message func(payload string)) error {
 	p := c.own
 	if p == nil || p.DialContext == nil && p.Dial == nil {
-		return pool.ErrNoNotifications
+		return protocol.ErrNoNotifications
 	}
 	// Closing p does not close this connection. A closed pool has no connections, and an open pool without connections
 	// dials for the next command anyway.
@@ -31,7 +31,7 @@ func (c *commander) Subscribe(ctx context.Context, channel string, subscribed fu
 	open := func() (driver.PubSubConn, error) { return subscribe(ctx, p, channel) }
 	err := driver.Subscribe(ctx, open, explain, subscribed, message)
 	if lacksTimeouts(err) {
-		return errors.Join(pool.ErrNoNotifications, err)
+		return errors.Join(protocol.ErrNoNotifications, err)
 	}
 	return err
 }

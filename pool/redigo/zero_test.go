@@ -8,8 +8,9 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
@@ -19,7 +20,7 @@ func TestZeroClients(t *testing.T) {
 }
 
 func TestZeroPoolReturnsAnError(t *testing.T) {
-	_, err := redigo.NewPool(new(redis.Pool)).Ask(t.Context(), pool.Request{Op: pool.Check, Name: "lock", Value: "v"})
+	_, err := redigo.NewPool(new(redis.Pool)).Ask(t.Context(), protocol.Request{Op: protocol.Check, Name: "lock", Value: "v"})
 	if !errors.Is(err, pool.ErrNotSent) {
 		t.Errorf("got %v, want ErrNotSent", err)
 	}
@@ -35,6 +36,6 @@ func (p mockPool) GetContext(context.Context) (redis.Conn, error) { return redis
 
 func TestZeroPoolInAMock(t *testing.T) {
 	for _, zero := range []*redis.Pool{nil, {}} {
-		drivertest.RunMock(t, redigo.NewPool(mockPool{zero, pooltest.NewServer(t).Addr()}))
+		drivertest.RunMock(t, redigo.NewPool(mockPool{zero, protocoltest.NewServer(t).Addr()}))
 	}
 }

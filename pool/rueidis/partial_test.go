@@ -8,8 +8,8 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
-	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	driver "github.com/redlatch/redlatch/pool/rueidis"
 )
 
@@ -26,9 +26,9 @@ func (m minimal) Do(ctx context.Context, cmd rueidis.Completed) rueidis.RedisRes
 }
 
 func TestPartialClient(t *testing.T) {
-	p := driver.NewPool(minimal{inner: newClient(t, pooltest.NewServer(t).Addr(), rueidis.ClientOption{})})
-	req := pool.Request{Op: pool.Acquire, Name: "name", Value: "value", Expiry: time.Hour, Timeout: time.Minute}
-	if a, err := p.Ask(t.Context(), req); a.State != pool.Yes {
+	p := driver.NewPool(minimal{inner: newClient(t, protocoltest.NewServer(t).Addr(), rueidis.ClientOption{})})
+	req := protocol.Request{Op: protocol.Acquire, Name: "name", Value: "value", Expiry: time.Hour, Timeout: time.Minute}
+	if a, err := p.Ask(t.Context(), req); a.State != protocol.Yes {
 		t.Errorf("got %v, %v, want Yes", a.State, err)
 	}
 	drivertest.WantNotifications(t, "minimal", p)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	driver "github.com/redlatch/redlatch/pool/rueidis"
 )
 
@@ -24,7 +24,7 @@ func (c reportingConn) Close() error {
 }
 
 func TestSearchForAMasterLeavesNoDeadConnection(t *testing.T) {
-	replica := pooltest.NewServer(t)
+	replica := protocoltest.NewServer(t)
 	replica.Answer("SET", "-READONLY You can't write against a read only replica.")
 	replica.Answer("BLPOP", "$-1")
 	untilClosed, onClose := context.WithTimeout(t.Context(), 30*time.Second)

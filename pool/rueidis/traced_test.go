@@ -11,9 +11,9 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/internal/rueidis/rueidistest"
-	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	driver "github.com/redlatch/redlatch/pool/rueidis"
 )
 
@@ -59,11 +59,11 @@ func (h hiding) DoMulti(ctx context.Context, cmds ...rueidis.Completed) []rueidi
 	return h.inner().DoMulti(ctx, cmds...)
 }
 
-var acquire = pool.Request{Op: pool.Acquire, Name: "name", Value: "value", Expiry: time.Hour, Timeout: time.Minute}
+var acquire = protocol.Request{Op: protocol.Acquire, Name: "name", Value: "value", Expiry: time.Hour, Timeout: time.Minute}
 
 func TestSubscriptionLeavesATracedClientOpen(t *testing.T) {
 	for kind, client := range map[string]rueidis.Client{
-		"single":   connect(t, pooltest.NewServer(t).Addr(), ""),
+		"single":   connect(t, protocoltest.NewServer(t).Addr(), ""),
 		"cluster":  connect(t, rueidistest.NewCluster(t), ""),
 		"sentinel": connect(t, rueidistest.NewSentinel(t), "master"),
 	} {
@@ -83,7 +83,7 @@ func TestWrappedClientLeavesAReplica(t *testing.T) {
 		"traced": func(c rueidis.Client) rueidis.Client { return traced{c} },
 		"hidden": func(c rueidis.Client) rueidis.Client { return hide(c) },
 		"replaced": func(c rueidis.Client) rueidis.Client {
-			closed := newClient(t, pooltest.NewServer(t).Addr(), rueidis.ClientOption{})
+			closed := newClient(t, protocoltest.NewServer(t).Addr(), rueidis.ClientOption{})
 			closed.Close()
 			return hiding{closed, hide(c).inner}
 		},
@@ -112,9 +112,9 @@ func TestWrappedClientLeavesAReplica(t *testing.T) {
 
 // connectToReplica returns a client whose new connections lead to a replica until failOver is called.
 func connectToReplica(t *testing.T, option rueidis.ClientOption) (_ rueidis.Client, failOver func()) {
-	replica, master := pooltest.NewServer(t), pooltest.NewServer(t)
+	replica, master := protocoltest.NewServer(t), protocoltest.NewServer(t)
 	replica.Answer("SET", "-READONLY You can't write against a read only replica.")
-	var current atomic.Pointer[pooltest.Server]
+	var current atomic.Pointer[protocoltest.Server]
 	current.Store(replica)
 	option.DialFn = func(string, *net.Dialer, *tls.Config) (net.Conn, error) {
 		return net.Dial("tcp", current.Load().Addr())

@@ -10,9 +10,10 @@ import (
 
 	common "github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/internal/rueidis/rueidistest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	driver "github.com/redlatch/redlatch/pool/valkeygo"
 )
 
@@ -30,7 +31,7 @@ func connect(t *testing.T, addr, masterSet string) valkey.Client {
 
 func TestAssumedPrivateNames(t *testing.T) {
 	for kind, client := range map[string]valkey.Client{
-		"single":   connect(t, pooltest.NewServer(t).Addr(), ""),
+		"single":   connect(t, protocoltest.NewServer(t).Addr(), ""),
 		"cluster":  connect(t, rueidistest.NewCluster(t), ""),
 		"sentinel": connect(t, rueidistest.NewSentinel(t), "master"),
 	} {
@@ -48,14 +49,14 @@ func TestAssumedPrivateNames(t *testing.T) {
 }
 
 func TestAssumedErrorOfAClosedClient(t *testing.T) {
-	client := connect(t, pooltest.NewServer(t).Addr(), "")
+	client := connect(t, protocoltest.NewServer(t).Addr(), "")
 	client.Close()
 	drivertest.AssumeClosed(t, driver.NewPool(client))
 }
 
 func TestAssumedCallsOfErr(t *testing.T) {
-	node := driver.NewPool(connect(t, pooltest.NewServer(t).Addr(), "")).(*common.Node)
-	req := pool.Request{Op: pool.Acquire, Name: "lock", Value: "v", Expiry: time.Hour, Timeout: time.Minute}
+	node := driver.NewPool(connect(t, protocoltest.NewServer(t).Addr(), "")).(*common.Node)
+	req := protocol.Request{Op: protocol.Acquire, Name: "lock", Value: "v", Expiry: time.Hour, Timeout: time.Minute}
 	if _, err := node.Ask(t.Context(), req); err != nil {
 		t.Fatal(err)
 	}

@@ -10,9 +10,10 @@ import (
 	"github.com/valkey-io/valkey-go"
 
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/internal/rueidis/rueidistest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	driver "github.com/redlatch/redlatch/pool/valkeygo"
 )
 
@@ -43,14 +44,14 @@ var kinds = map[string]valkey.ClientOption{
 func TestConformance(t *testing.T) {
 	t.Run("batching", func(t *testing.T) {
 		t.Parallel()
-		pooltest.RunNetwork(t, pooltest.NewServer(t).Addr(), func(t testing.TB, addr string) pool.Pool {
+		protocoltest.RunNetwork(t, protocoltest.NewServer(t).Addr(), func(t testing.TB, addr string) pool.Pool {
 			return driver.NewBatchingPool(newClient(t, addr, kinds["default"]))
 		})
 	})
 	for kind, option := range kinds {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			pooltest.RunNetwork(t, pooltest.NewServer(t).Addr(), func(t testing.TB, addr string) pool.Pool {
+			protocoltest.RunNetwork(t, protocoltest.NewServer(t).Addr(), func(t testing.TB, addr string) pool.Pool {
 				return driver.NewPool(newClient(t, addr, option))
 			})
 		})
@@ -64,8 +65,8 @@ func TestListening(t *testing.T) {
 		dial := func(t testing.TB, addr string) pool.Pool { return driver.NewPool(newClient(t, addr, option)) }
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			pooltest.RunListening(t, pooltest.NewServer(t).Addr(), dial)
-			pooltest.RunNoNotifications(t, dial)
+			protocoltest.RunListening(t, protocoltest.NewServer(t).Addr(), dial)
+			protocoltest.RunNoNotifications(t, dial)
 		})
 	}
 }
@@ -84,7 +85,7 @@ func TestListeningThroughWrappers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			client := newClient(t, pooltest.NewServer(t).Addr(), valkey.ClientOption{})
+			client := newClient(t, protocoltest.NewServer(t).Addr(), valkey.ClientOption{})
 			drivertest.WantNotifications(t, name, driver.NewPool(wrap(client)))
 			drivertest.WantShared(t, driver.NewPool(client), driver.NewPool(wrap(client)), driver.NewBatchingPool(wrap(wrap(client))))
 		})
@@ -98,7 +99,7 @@ func (partial) Dedicate() (valkey.DedicatedClient, func()) { return nil, nil }
 func (partial) Nodes() map[string]valkey.Client            { panic("not implemented") }
 
 func TestWrappersWithoutNotifications(t *testing.T) {
-	addr := pooltest.NewServer(t).Addr()
+	addr := protocoltest.NewServer(t).Addr()
 	client := newClient(t, addr, valkey.ClientOption{})
 	type router struct {
 		valkey.Client
@@ -110,12 +111,12 @@ func TestWrappersWithoutNotifications(t *testing.T) {
 // A client has four connections by default. A call succeeds even if the server has closed all of
 // them.
 func TestSeveralConnections(t *testing.T) {
-	proxy := pooltest.NewProxy(t, pooltest.NewServer(t).Addr())
+	proxy := protocoltest.NewProxy(t, protocoltest.NewServer(t).Addr())
 	node := driver.NewPool(newClient(t, proxy.Addr(), valkey.ClientOption{}))
-	pooltest.Run(t, node)
+	protocoltest.Run(t, node)
 	for range 100 {
 		proxy.Cut()
-		if _, err := node.Ask(t.Context(), pool.Request{Op: pool.Check, Name: "n", Value: "v"}); err != nil {
+		if _, err := node.Ask(t.Context(), protocol.Request{Op: protocol.Check, Name: "n", Value: "v"}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -124,7 +125,7 @@ func TestSeveralConnections(t *testing.T) {
 func TestCommandCount(t *testing.T) {
 	for kind, option := range kinds {
 		t.Run(kind, func(t *testing.T) {
-			pooltest.RunCommands(t, func(t testing.TB, addr string) pool.Pool {
+			protocoltest.RunCommands(t, func(t testing.TB, addr string) pool.Pool {
 				return driver.NewPool(newClient(t, addr, option))
 			})
 		})
@@ -158,8 +159,8 @@ func (s *spy) Do(ctx context.Context, cmd valkey.Completed) valkey.ValkeyResult 
 
 // In a Redis Cluster, each command is sent to the server that stores its key.
 func TestSlots(t *testing.T) {
-	s := &spy{Client: newClient(t, pooltest.NewServer(t).Addr(), valkey.ClientOption{})}
-	commander := driver.NewPool(s).(interface{ Commander() pool.Commander }).Commander()
+	s := &spy{Client: newClient(t, protocoltest.NewServer(t).Addr(), valkey.ClientOption{})}
+	commander := driver.NewPool(s).(interface{ Commander() protocol.Commander }).Commander()
 	get, ping := s.B().Get().Key("name").Build(), s.B().Ping().Build()
 	if get.Slot() == ping.Slot() {
 		t.Fatal("GET and PING have the same slot")
@@ -195,9 +196,9 @@ func TestNewPoolOfNil(t *testing.T) {
 
 // Two nodes have the same ID if they use the same client.
 func TestID(t *testing.T) {
-	addr := pooltest.NewServer(t).Addr()
+	addr := protocoltest.NewServer(t).Addr()
 	p, q := newClient(t, addr, valkey.ClientOption{}), newClient(t, addr, valkey.ClientOption{})
-	id := func(c valkey.Client) any { return driver.NewPool(c).(pool.Identified).ID() }
+	id := func(c valkey.Client) any { return driver.NewPool(c).(protocol.Identified).ID() }
 	if id(p) != id(p) {
 		t.Error("two nodes with the same client have different IDs")
 	}
@@ -207,10 +208,10 @@ func TestID(t *testing.T) {
 }
 
 func TestClosedClient(t *testing.T) {
-	client := newClient(t, pooltest.NewServer(t).Addr(), valkey.ClientOption{})
+	client := newClient(t, protocoltest.NewServer(t).Addr(), valkey.ClientOption{})
 	node := driver.NewPool(client)
 	client.Close()
-	_, err := node.Ask(t.Context(), pool.Request{Op: pool.Check, Name: "n", Value: "v"})
+	_, err := node.Ask(t.Context(), protocol.Request{Op: protocol.Check, Name: "n", Value: "v"})
 	if !errors.Is(err, valkey.ErrClosing) || !errors.Is(err, pool.ErrClientClosed) || errors.Is(err, pool.ErrClosed) {
 		t.Errorf("got %v, want valkey.ErrClosing", err)
 	}

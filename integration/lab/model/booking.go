@@ -19,10 +19,10 @@ type grants struct{ ofLatest, ofEarlier bool }
 
 var (
 	bookingRules = []rule{
-		{"{node} books the lock for {client}", "pool/scripts/wait.lua", (*step).book},
-		{"{node} books the lock for an earlier request of {client}", "pool/scripts/wait.lua", (*step).bookLate},
-		{"{node} receives the release of its key, and grants the booking", "pool/scripts/handover.lua", (*step).grantBooking},
-		{"{node} removes {client} from the wait queue", "pool/scripts/handover.lua", (*step).leaveQueue},
+		{"{node} books the lock for {client}", "internal/protocol/scripts/wait.lua", (*step).book},
+		{"{node} books the lock for an earlier request of {client}", "internal/protocol/scripts/wait.lua", (*step).bookLate},
+		{"{node} receives the release of its key, and grants the booking", "internal/protocol/scripts/handover.lua", (*step).grantBooking},
+		{"{node} removes {client} from the wait queue", "internal/protocol/scripts/handover.lua", (*step).leaveQueue},
 		{"a grant reaches {client}", "", (*step).receiveGrant},
 	}
 

@@ -12,8 +12,8 @@ const breaker = 5
 
 var (
 	breaks = []rule{
-		{"break replaces the value of client 1 on {node}", "pool/scripts/forcerelease.lua", (*step).forceRelease},
-		{"break has waited, and releases its value on {node}", "pool/scripts/release.lua", (*step).releaseBroken},
+		{"break replaces the value of client 1 on {node}", "internal/protocol/scripts/forcerelease.lua", (*step).forceRelease},
+		{"break has waited, and releases its value on {node}", "internal/protocol/scripts/release.lua", (*step).releaseBroken},
 	}
 
 	breakNow = rule{"break --now deletes the key of client 1 on {node}", "", func(s *step) bool {

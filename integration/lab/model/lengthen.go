@@ -7,7 +7,7 @@ package model
 // The model does not record these requests. Once a client has finished asking for the lock, each node can add a tick to the
 // key at any time, up to the whole expiry or retention. That covers every delay and every rest of the expiry.
 
-var lengthening = rule{"{node} lengthens the key of {client}", "pool/scripts/check.lua", func(s *step) bool { return s.lengthen(heldValue) }}
+var lengthening = rule{"{node} lengthens the key of {client}", "internal/protocol/scripts/check.lua", func(s *step) bool { return s.lengthen(heldValue) }}
 
 // These constants describe the harmless effects that checkLengthening detects.
 const (

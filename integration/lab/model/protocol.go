@@ -45,13 +45,13 @@ var protocol = []rule{
 	{"{client} gives up", "internal/lock/lease/acquire.go Abort", (*step).giveUp},
 
 	// A message of a client arrives at a node.
-	{"{node} grants the lock to {client}", "pool/scripts/vote.lua", (*step).grant},
+	{"{node} grants the lock to {client}", "internal/protocol/scripts/vote.lua", (*step).grant},
 	{"{client} takes the fencing token of {node}, and sends it to the other nodes", "internal/lock/round/fence.go RaiseFence", (*step).takeToken},
-	{"{node} extends the lock of {client}", "pool/scripts/extend.lua", (*step).extend},
+	{"{node} extends the lock of {client}", "internal/protocol/scripts/extend.lua", (*step).extend},
 	{"{node} lacks the key of {client}, which sets it again", "internal/lock/round/restore.go restore", (*step).restore},
-	{"{node} retains the lock for {client}", "pool/scripts/retain.lua", (*step).retain},
-	{"{node} receives the release of {client}", "pool/scripts/release.lua", (*step).release},
-	{"{node} receives the release of its key, and reserves the lock for {client}", "pool/scripts/handover.lua", (*step).handOver},
+	{"{node} retains the lock for {client}", "internal/protocol/scripts/retain.lua", (*step).retain},
+	{"{node} receives the release of {client}", "internal/protocol/scripts/release.lua", (*step).release},
+	{"{node} receives the release of its key, and reserves the lock for {client}", "internal/protocol/scripts/handover.lua", (*step).handOver},
 }
 
 // A state describes the whole world at one moment. It determines which events can happen next.

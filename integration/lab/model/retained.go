@@ -4,8 +4,8 @@ package model
 // value until the retention ends. The requests of its earlier top-ups keep the old value, and can still arrive.
 
 var retainedTopUpRules = []rule{
-	{"{node} receives the top-up of the lock that {client} has retained", "pool/scripts/vote.lua", func(s *step) bool { return s.receiveTopUp(retainedValue) }},
-	{"{node} lengthens the key that {client} has retained", "pool/scripts/check.lua", func(s *step) bool { return s.lengthen(retainedValue) }},
+	{"{node} receives the top-up of the lock that {client} has retained", "internal/protocol/scripts/vote.lua", func(s *step) bool { return s.receiveTopUp(retainedValue) }},
+	{"{node} lengthens the key that {client} has retained", "internal/protocol/scripts/check.lua", func(s *step) bool { return s.lengthen(retainedValue) }},
 }
 
 // A valueKind tells which of a client's two values a request carries.

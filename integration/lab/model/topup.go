@@ -14,8 +14,8 @@ var topUpRules = []rule{
 	{"{client} begins a top-up", "internal/lock/round/topup.go attempt", (*step).beginTopUp},
 	{"{node} answers the read of {client}", "internal/lock/round/topup.go read", (*step).answerRead},
 	{"{client} sends its top-up to {node}", "internal/lock/round/topup.go set", (*step).sendTopUp},
-	{"{node} receives the top-up of {client}", "pool/scripts/vote.lua", func(s *step) bool { return s.receiveTopUp(heldValue) }},
-	{"{node} has no key, and receives the release of {client}", "pool/scripts/release.lua", (*step).releaseNothing},
+	{"{node} receives the top-up of {client}", "internal/protocol/scripts/vote.lua", func(s *step) bool { return s.receiveTopUp(heldValue) }},
+	{"{node} has no key, and receives the release of {client}", "internal/protocol/scripts/release.lua", (*step).releaseNothing},
 }
 
 // These constants describe the violations that only a top-up can cause.

@@ -16,7 +16,7 @@ import (
 	"github.com/redlatch/redlatch/integration/lab/internal/rig"
 	"github.com/redlatch/redlatch/integration/lab/internal/rig/workload"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 )
 
 const (
@@ -37,7 +37,7 @@ type site struct {
 	masters   []*servers.Server // the first master has lock 0, and suffers the event
 	replica   *servers.Server   // of the first master; nil unless the event needs a replica
 	sentinel  *servers.Server
-	name      *pooltest.Proxy // stands for a DNS name that a failover moves to the replica
+	name      *protocoltest.Proxy // stands for a DNS name that a failover moves to the replica
 	cleanups  cleanups
 }
 
@@ -89,7 +89,7 @@ func (s *site) open(engine *servers.Engine) error {
 		return s.startSentinel(engine)
 	}
 	if s.replica != nil {
-		s.name = pooltest.NewProxy(&s.cleanups, s.access.Addrs[0])
+		s.name = protocoltest.NewProxy(&s.cleanups, s.access.Addrs[0])
 		s.access.Addrs[0] = s.name.Addr()
 	}
 	if d == distantTLS {
@@ -223,7 +223,7 @@ func await(condition string, met func() bool) error {
 	return nil
 }
 
-// cleanups collects the functions that close a site. It has the methods of testing.TB that pooltest.NewProxy calls.
+// cleanups collects the functions that close a site. It has the methods of testing.TB that protocoltest.NewProxy calls.
 type cleanups struct {
 	testing.TB
 	list []func()

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A caller is the value in the contexts of a worker's calls. It stands for a tenant or a trace, which a hook of the
@@ -49,7 +49,7 @@ func (s *workerState) context() context.Context {
 //
 // A Locker notices which values a pool reads, and separates the goroutines that differ in them. Only some scenarios
 // therefore check requests, so that the others test goroutines that share a queue.
-func (j *judge) checkCaller(ctx context.Context, l *link, req pool.Request) {
+func (j *judge) checkCaller(ctx context.Context, l *link, req protocol.Request) {
 	if !j.world.s.readsCaller {
 		return
 	}

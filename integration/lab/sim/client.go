@@ -10,6 +10,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
 	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -64,7 +65,7 @@ func newClient(w *world, id int) *client {
 		if c.spec.poolSize > 0 {
 			l.connections = newConnectionPool(c.spec.poolSize)
 		}
-		l.redis = pool.NewRedis(l)
+		l.redis = protocol.NewRedis(l)
 		c.links = append(c.links, l)
 	}
 	if w.s.reconfigures {
@@ -155,7 +156,7 @@ func (c *client) kill(now time.Duration) {
 	for _, messages := range w.inFlight {
 		for _, m := range messages {
 			if m.client == c {
-				w.deliver(m, result{err: pool.NotSent(errKilled)})
+				w.deliver(m, result{err: protocol.NotSent(errKilled)})
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -37,14 +38,14 @@ const (
 func newConnectionPool(size int) *connectionPool { return &connectionPool{size: size, idle: size} }
 
 var (
-	_ pool.Limited = (*link)(nil)
-	_ pool.Sized   = (*link)(nil)
+	_ protocol.Limited = (*link)(nil)
+	_ protocol.Sized   = (*link)(nil)
 )
 
-// PoolSize implements [pool.Sized].
+// PoolSize implements [protocol.Sized].
 func (l *link) PoolSize() int { return l.client.spec.poolSize }
 
-// Connections implements [pool.Limited].
+// Connections implements [protocol.Limited].
 func (l *link) Connections() int {
 	if !l.client.spec.limitsRenewals {
 		return 0
@@ -90,7 +91,7 @@ func (w *world) leavePool(m *message, r result) result {
 		p.waiting = slices.DeleteFunc(p.waiting, func(other *message) bool { return other == m })
 		p.lastWait = now
 		if !errors.Is(r.err, pool.ErrNotSent) {
-			r.err = pool.NotSent(r.err)
+			r.err = protocol.NotSent(r.err)
 		}
 	case connected: // messages that end at the same moment must free their connections in the same order in each replay
 		w.push(event{at: now + 1 + jitter(m.key), key: m.key, kind: connectionFreed, msg: m, reply: r})

@@ -8,7 +8,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // addFailovers adds failovers that leave an old master behind, at most one for each node.
@@ -41,8 +41,8 @@ func (g *generator) addFailovers(s *scenario) {
 }
 
 // checkReplicaAnswer checks a request whose last reply came from a replica.
-func (j *judge) checkReplicaAnswer(l *link, req pool.Request, a pool.Answer, err error) {
-	if err == nil && a.State != pool.Yes {
+func (j *judge) checkReplicaAnswer(l *link, req protocol.Request, a protocol.Answer, err error) {
+	if err == nil && a.State != protocol.Yes {
 		j.report(ruleReplica, "%s accepted the answer %q to its %v of %s from a replica of node %d", l.client.name, a.State, req.Op, req.Value, l.node)
 	}
 }
@@ -56,10 +56,10 @@ func (t *try) recordRelease(node int, asked time.Duration) {
 
 // recordCopy records req if it is a further copy of a release. The copy counts as soon as the pool has it, because a client
 // cannot know whether a pause has kept it from leaving. The caller must not hold the world's mu.
-func (j *judge) recordCopy(l *link, req pool.Request) {
+func (j *judge) recordCopy(l *link, req protocol.Request) {
 	j.world.mu.Lock()
 	defer j.world.mu.Unlock()
-	if t := j.tries[req.Value]; t != nil && req.Op == pool.Release && !req.FirstSent.IsZero() {
+	if t := j.tries[req.Value]; t != nil && req.Op == protocol.Release && !req.FirstSent.IsZero() {
 		t.sentTwiceTo = t.sentTwiceTo.With(l.node)
 	}
 }
@@ -113,7 +113,7 @@ func (t *try) restoreRacedRelease() bool {
 		ended = min(ended, t.function.cancelled)
 	}
 	return t.mutex.client.spec.setNX && t.mutex.direct() && slices.ContainsFunc(t.answers, func(a answer) bool {
-		return a.op == pool.Acquire && a.at >= ended
+		return a.op == protocol.Acquire && a.at >= ended
 	})
 }
 
@@ -138,7 +138,7 @@ func (j *judge) commandLeaves(m *message, now time.Duration) {
 func (t *try) foundNoKeyTwice(node int, apart time.Duration) time.Duration {
 	first := never
 	for _, a := range t.answers {
-		if a.node != node || a.op != pool.Release || !a.no {
+		if a.node != node || a.op != protocol.Release || !a.no {
 			continue
 		}
 		first = min(first, a.asked)
@@ -152,7 +152,7 @@ func (t *try) foundNoKeyTwice(node int, apart time.Duration) time.Duration {
 // acquireSentAfterRelease reports whether an acquire left the client later than the release of the lock on that node.
 func (t *try) acquireSentAfterRelease(node int) bool {
 	return t.unlockCalls > 0 && slices.ContainsFunc(t.answers, func(a answer) bool {
-		final := a.node == node && a.op == pool.Release && a.asked >= t.unlockCalled
+		final := a.node == node && a.op == protocol.Release && a.asked >= t.unlockCalled
 		return final && t.acquireLeft[node] > a.asked+slack
 	})
 }
@@ -177,7 +177,7 @@ func (j *judge) setAfterFinalRelease(t *try, node int) bool {
 func (t *try) overtakenGrant(node int) (at time.Duration) {
 	repeated := false
 	for _, a := range t.answers {
-		if a.node != node || a.op != pool.Acquire || a.round != noQueueKey {
+		if a.node != node || a.op != protocol.Acquire || a.round != noQueueKey {
 			continue
 		}
 		if repeated && a.yes {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -42,7 +42,7 @@ func (t *try) confirmed(rule naive, round, start, decided, last time.Duration) (
 	for _, a := range t.answers {
 		switch {
 		case !a.yes || a.asked < start:
-		case a.op != pool.Acquire:
+		case a.op != protocol.Acquire:
 			answers = append(answers, a)
 		case a.round == round && !granted.Has(a.node): // a later copy of the acquire receives another token
 			answers, granted = append(answers, a), granted.With(a.node)
@@ -51,16 +51,16 @@ func (t *try) confirmed(rule naive, round, start, decided, last time.Duration) (
 	var fence uint64
 	var counted quorum.Set
 	for _, a := range answers { // stop counting at a quorum, even if more answers arrived at the same moment
-		if a.op == pool.Acquire && a.at <= decided && !rule.won(counted) {
+		if a.op == protocol.Acquire && a.at <= decided && !rule.won(counted) {
 			fence, counted = max(fence, a.fence), counted.With(a.node)
 		}
 	}
 	var yes, behind quorum.Set
 	for _, a := range answers {
 		switch {
-		case a.op == pool.Acquire && a.fence < fence:
+		case a.op == protocol.Acquire && a.fence < fence:
 			behind = behind.With(a.node)
-		case a.op == pool.Acquire && a.at <= last, a.op == pool.Extend && a.fence >= fence && behind.Has(a.node):
+		case a.op == protocol.Acquire && a.at <= last, a.op == protocol.Extend && a.fence >= fence && behind.Has(a.node):
 			if yes = yes.With(a.node); rule.won(yes) {
 				return yes, max(a.at, decided)
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -14,9 +15,9 @@ import (
 type fullLink struct{ *link }
 
 var (
-	_ pool.Inspector = fullLink{}
-	_ pool.Registrar = fullLink{}
-	_ pool.Limited   = fullLink{}
+	_ protocol.Inspector = fullLink{}
+	_ protocol.Registrar = fullLink{}
+	_ protocol.Limited   = fullLink{}
 )
 
 // pool returns the pool that the client's Lockers use for the node.
@@ -27,24 +28,24 @@ func (l *link) pool() pool.Pool {
 	return l
 }
 
-// Connections implements [pool.Limited]. The limit makes renewals take turns, but the network does not enforce it.
+// Connections implements [protocol.Limited]. The limit makes renewals take turns, but the network does not enforce it.
 func (l fullLink) Connections() int { return 1 }
 
-// Register implements [pool.Registrar]. It only checks the context, because simulated servers store no registrations.
-func (l fullLink) Register(ctx context.Context, _ pool.Registration) (pool.Registrations, error) {
+// Register implements [protocol.Registrar]. It only checks the context, because simulated servers store no registrations.
+func (l fullLink) Register(ctx context.Context, _ protocol.Registration) (protocol.Registrations, error) {
 	l.world.judge.checkAnyCaller(ctx, l.link, "Register")
-	return pool.Registrations{}, errors.ErrUnsupported
+	return protocol.Registrations{}, errors.ErrUnsupported
 }
 
-// Inspect implements [pool.Inspector]. No scenario calls it.
-func (l fullLink) Inspect(context.Context, time.Duration) (pool.Inspection, error) {
-	return pool.Inspection{}, errors.ErrUnsupported
+// Inspect implements [protocol.Inspector]. No scenario calls it.
+func (l fullLink) Inspect(context.Context, time.Duration) (protocol.Inspection, error) {
+	return protocol.Inspection{}, errors.ErrUnsupported
 }
 
-// DryRun implements [pool.Inspector]. No scenario calls it.
-func (l fullLink) DryRun(context.Context, pool.Request) error { return errors.ErrUnsupported }
+// DryRun implements [protocol.Inspector]. No scenario calls it.
+func (l fullLink) DryRun(context.Context, protocol.Request) error { return errors.ErrUnsupported }
 
-// Guard implements [pool.Inspector].
+// Guard implements [protocol.Inspector].
 func (l fullLink) Guard(ctx context.Context, timeout time.Duration, name string, d time.Duration) error {
 	w, c := l.world, l.client
 	w.judge.checkAnyCaller(ctx, l.link, "Guard")
@@ -53,7 +54,7 @@ func (l fullLink) Guard(ctx context.Context, timeout time.Duration, name string,
 		w.judge.report(ruleCleanup, "%s asks the restart guard of node %d, although its Locker was closed at %v", c.name, l.node, closed)
 	}
 	w.mu.Unlock()
-	key := l.requestKey(pool.Request{})
+	key := l.requestKey(protocol.Request{})
 	c.waitIfPaused(key)
 	return l.redis.Guard(&requestContext{Context: ctx, key: key}, timeout, name, d)
 }
@@ -74,7 +75,7 @@ func (j *judge) checkGuardsWatched() {
 			last = min(last, t.deadline)
 		}
 		replied := slices.ContainsFunc(t.answers, func(a answer) bool {
-			return a.op == pool.Acquire && (a.yes || a.no || a.quarantined) && a.at <= last && a.at-a.asked < w.s.nodeTimeout(c.id)
+			return a.op == protocol.Acquire && (a.yes || a.no || a.quarantined) && a.at <= last && a.at-a.asked < w.s.nodeTimeout(c.id)
 		})
 		watched = watched || replied && c.spec.guard > 0 && !c.killed && !t.mutex.isClosed() && !w.s.hasShortTimeout(c.id)
 	}

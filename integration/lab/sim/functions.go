@@ -8,7 +8,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -70,7 +70,7 @@ func (f *function) maxHoldEnd() time.Duration {
 func (j *judge) quorumLost(f *function) bool {
 	remaining := quorum.First(len(j.world.servers))
 	for _, a := range f.try.answers {
-		if (a.op == pool.Extend || a.op == pool.Release) && a.no {
+		if (a.op == protocol.Extend || a.op == protocol.Release) && a.no {
 			remaining &^= 1 << a.node
 		}
 	}
@@ -93,7 +93,7 @@ func (j *judge) keyMissing(f *function, asked, now time.Duration) {
 		if a.node == node && a.asked < asked && a.at <= asked && asked < a.at+slack {
 			return // the request was queued behind an earlier one, so the client may have given up on it
 		}
-		if a.op == pool.Extend && a.no && a.asked == asked {
+		if a.op == protocol.Extend && a.no && a.asked == asked {
 			remaining &^= 1 << a.node
 		}
 	}
@@ -162,7 +162,7 @@ func (t *try) wasExtending(from, to time.Duration) bool {
 		}
 	}
 	for _, a := range t.answers {
-		if a.op == pool.Extend && a.at < from {
+		if a.op == protocol.Extend && a.at < from {
 			underWay--
 		}
 	}
@@ -198,7 +198,7 @@ func (j *judge) checkValidityStart(f *function) {
 	}
 	asked := time.Duration(0)
 	for _, a := range f.try.answers {
-		if a.op == pool.Acquire || a.op == pool.Extend {
+		if a.op == protocol.Acquire || a.op == protocol.Extend {
 			asked = max(asked, a.asked)
 		}
 	}

@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
 // A client can book the lock with an acquire. The holder's release then sets the key for that client, and sends a
-// [pool.Handoff] with the number of the acquire. The judge treats this grant as a late answer, and only to the latest request.
+// [protocol.Handoff] with the number of the acquire. The judge treats this grant as a late answer, and only to the latest request.
 //
 // A granted key is not a reservation, so every rule for the key of a holder applies to it. A client that is paused, killed or
 // cut off therefore blocks the lock until the expiry, and any other client must use the key or release it.
@@ -32,7 +32,7 @@ func (b *bookingCounts) add(other bookingCounts) {
 
 // handoffArrived records and checks a notification if it grants the latest request of a try. Any other notification only
 // invites the client to ask again.
-func (j *judge) handoffArrived(l *link, h pool.Handoff, now time.Duration) {
+func (j *judge) handoffArrived(l *link, h protocol.Handoff, now time.Duration) {
 	t := j.tries[h.Value]
 	if t == nil || t.mutex.client != l.client {
 		return
@@ -91,7 +91,7 @@ func (j *judge) checkAcceptedGrant(t *try, call history.Call) {
 // lastAnswerAt returns when the last copy of the request of r has ended, or 0 if none has.
 func (t *try) lastAnswerAt(r round) (at time.Duration) {
 	for _, a := range t.answers {
-		if a.op == pool.Acquire && a.round == r.key {
+		if a.op == protocol.Acquire && a.round == r.key {
 			at = max(at, a.at)
 		}
 	}

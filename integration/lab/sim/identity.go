@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // An identity is what a server tells about itself, together with the truth that the judge needs. It never changes. A server
@@ -53,7 +53,7 @@ func looks(script string) bool {
 // look simulates the script look.lua, which wraps the script with the given name.
 func (s *server) look(t time.Duration, inner string, args []any) (any, error) {
 	cleared, args := args[len(args)-1].(string), args[:len(args)-1]
-	if cleared == "" || cleared == pool.MemoryUnknown { // a simulated server is never full
+	if cleared == "" || cleared == protocol.MemoryUnknown { // a simulated server is never full
 		return s.runScript(t, inner, args)
 	}
 	seen := s.incarnation.replID
@@ -61,7 +61,7 @@ func (s *server) look(t time.Duration, inner string, args []any) (any, error) {
 	case s.spec.disclosure != tells:
 		seen = ""
 	case !strings.Contains(cleared+" ", " "+seen+" "):
-		if seen = s.describe(t); cleared != pool.AnyServer {
+		if seen = s.describe(t); cleared != protocol.AnyServer {
 			return []any{seen}, nil
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -48,7 +48,7 @@ func (j *judge) maxIdle(c *client) time.Duration {
 		waiters += len(s.clients[i].workers)
 	}
 	bound := delay + s.splitVoteTime() + 50*time.Millisecond + slack
-	hang := time.Duration(waiters) * (2*time.Second + pool.Reservation)
+	hang := time.Duration(waiters) * (2*time.Second + protocol.Reservation)
 	for i := range s.clients {
 		if s.clients[i].expiry < c.spec.expiry { // the client may sleep as long as its own expiry before it retries
 			bound += c.spec.expiry

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -86,7 +87,7 @@ type round struct {
 	key   time.Duration // identifies the round by how long the client had waited before it, or is noQueueKey
 	start time.Duration
 
-	booking   uint64        // see pool.Request.Booking
+	booking   uint64        // see protocol.Request.Booking
 	grantedAt time.Duration // when the grant of the booking arrived before any later round began, or never
 	grantedBy int           // the node that has sent this grant
 }
@@ -96,9 +97,9 @@ type round struct {
 const noQueueKey = -never
 
 // roundOf returns the identifier (round.key) of the round that a request belongs to.
-func (c *client) roundOf(req pool.Request) time.Duration {
+func (c *client) roundOf(req protocol.Request) time.Duration {
 	switch {
-	case req.Op != pool.Acquire:
+	case req.Op != protocol.Acquire:
 	case req.Wait:
 		return req.Waited
 	case c.spec.oneValue:
@@ -115,7 +116,7 @@ const never = time.Duration(1<<63 - 1)
 // An answer records how a node replied to a client's request.
 type answer struct {
 	node        int
-	op          pool.Op
+	op          protocol.Op
 	round       time.Duration // the key of the round to which the request belongs
 	asked, at   time.Duration
 	yes, no     bool
@@ -189,7 +190,7 @@ func (j *judge) tryFailed(t *try, now time.Duration) bool {
 }
 
 // requestSent records and checks a request that a client sends to a node.
-func (j *judge) requestSent(l *link, req pool.Request, key, now time.Duration) {
+func (j *judge) requestSent(l *link, req protocol.Request, key, now time.Duration) {
 	j.checkPendingRequests(l)
 	if isReader(req.Value) {
 		j.compositeValues[req.Value] = j.readers[readerOwner(req.Value)]
@@ -199,21 +200,21 @@ func (j *judge) requestSent(l *link, req pool.Request, key, now time.Duration) {
 	if t != nil && req.RetainAs != "" {
 		j.checkRetainRequest(t)
 	}
-	if t != nil && req.Op == pool.Release {
+	if t != nil && req.Op == protocol.Release {
 		if req.FirstSent.IsZero() { // a copy can always cross the answer to the request
 			j.checkReleaseRequest(l, t)
 			j.checkToppedUp(t)
 		}
 	}
-	if t != nil && req.Op == pool.Extend {
+	if t != nil && req.Op == protocol.Extend {
 		j.checkExtendRequest(t, now)
 	}
-	if t != nil && req.Op == pool.Extend && !isProbe(req) {
+	if t != nil && req.Op == protocol.Extend && !isProbe(req) {
 		t.extendsSent = append(t.extendsSent, now)
 	}
 	// Extend can send an Acquire request to restore a lost key. Such a request is not an attempt to acquire the lock,
 	// so it is not recorded in t.rounds.
-	if t == nil || req.Op != pool.Acquire || t.until != 0 || t.ended != never {
+	if t == nil || req.Op != protocol.Acquire || t.until != 0 || t.ended != never {
 		return
 	}
 	for _, r := range t.rounds {
@@ -243,34 +244,34 @@ func (j *judge) requestSent(l *link, req pool.Request, key, now time.Duration) {
 }
 
 // requestDone records and checks the outcome of a request.
-func (j *judge) requestDone(l *link, req pool.Request, round, asked, now time.Duration, a pool.Answer, err error) {
+func (j *judge) requestDone(l *link, req protocol.Request, round, asked, now time.Duration, a protocol.Answer, err error) {
 	if errors.Is(err, pool.ErrQuarantined) {
 		j.quarantined++
 		if due := j.world.servers[l.node].grantsFrom(l.client.spec.guard); asked >= due {
 			j.report(ruleGuard, "node %d refused a lock to %s at %v, although the restart guard had ended by %v: %v", l.node, l.client.name, now, due, err)
 		}
 	}
-	if req.Op == pool.Extend && a.State == pool.Yes && err == nil {
+	if req.Op == protocol.Extend && a.State == protocol.Yes && err == nil {
 		j.checkExtended(l, req, asked, now)
 	}
-	if req.Op == pool.Check && a.State == pool.Yes && err == nil {
+	if req.Op == protocol.Check && a.State == protocol.Yes && err == nil {
 		j.keyRead(l, req)
 	}
 	if t := j.tries[req.Value]; t != nil && !isProbe(req) {
 		// A release that was sent twice counts as successful even if it finds no key, because the other copy may have
 		// deleted the key.
-		yes := a.State == pool.Yes || req.Op == pool.Release && a.Resent
+		yes := a.State == protocol.Yes || req.Op == protocol.Release && a.Resent
 		// The first copy does not know of the second. Its answer may also belong to a later Unlock, so it counts both ways.
-		perhaps := req.Op == pool.Release && t.sentTwiceTo.Has(l.node)
+		perhaps := req.Op == protocol.Release && t.sentTwiceTo.Has(l.node)
 		t.answers = append(t.answers, answer{
 			node: l.node, op: req.Op, round: round, asked: asked, at: now, yes: err == nil && (yes || perhaps), no: err == nil && !yes, fence: a.Fence,
 			repeated: !req.FirstSent.IsZero(), quarantined: errors.Is(err, pool.ErrQuarantined),
-			created: req.Op == pool.Acquire && err == nil && yes && !req.Wait && a.Owner == "",
+			created: req.Op == protocol.Acquire && err == nil && yes && !req.Wait && a.Owner == "",
 		})
-		if req.Op == pool.Release && err == nil && a.State == pool.Yes {
+		if req.Op == protocol.Release && err == nil && a.State == protocol.Yes {
 			t.recordRelease(l.node, asked)
 		}
-		if t.function != nil && req.Op == pool.Extend && err == nil && !yes {
+		if t.function != nil && req.Op == protocol.Extend && err == nil && !yes {
 			j.keyMissing(t.function, asked, now)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -14,7 +15,7 @@ type link struct {
 	world  *world
 	client *client
 	node   int
-	redis  *pool.Redis
+	redis  *protocol.Redis
 
 	connections *connectionPool // nil if the client can open any number of connections
 
@@ -39,23 +40,23 @@ type link struct {
 // A requestKind identifies requests with the same content. A link numbers these requests, so that each of them gets its
 // own random delays and faults.
 type requestKind struct {
-	op           pool.Op
+	op           protocol.Op
 	value        string
 	plainRelease bool // see requestKey
 	probe, copy  bool
 }
 
 var (
-	_ pool.Bounded  = (*link)(nil)
-	_ pool.Idler    = (*link)(nil)
-	_ pool.Listener = (*link)(nil)
+	_ protocol.Bounded  = (*link)(nil)
+	_ protocol.Idler    = (*link)(nil)
+	_ protocol.Listener = (*link)(nil)
 )
 
-// Bounded implements [pool.Bounded].
+// Bounded implements [protocol.Bounded].
 func (l *link) Bounded() bool { return l.client.spec.driver == bounded }
 
 // Ask implements [pool.Pool].
-func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (l *link) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	w, c := l.world, l.client
 	issued := w.now() // before any pause of the client
 	if !req.FirstSent.IsZero() {
@@ -81,7 +82,7 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	}
 	w.mu.Unlock()
 	request := &requestContext{Context: ctx, key: key}
-	if req.Op == pool.Acquire {
+	if req.Op == protocol.Acquire {
 		request.acquires = req.Value
 	}
 	a, err := l.redis.Ask(request, req)
@@ -97,7 +98,7 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	}
 	if err == nil {
 		l.slowest = max(l.slowest, now-asked)
-		if req.Op == pool.Release {
+		if req.Op == protocol.Release {
 			l.lastReleased = now
 		}
 	} else if now-asked > w.s.nodeTimeout(c.id) {
@@ -116,7 +117,7 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 }
 
 // countRequest records that a request begins (1) or ends (-1). The caller holds the world's mu.
-func (l *link) countRequest(req pool.Request, change int) {
+func (l *link) countRequest(req protocol.Request, change int) {
 	if l.pending += change; req.Detour {
 		l.detours += change
 	}
@@ -124,7 +125,7 @@ func (l *link) countRequest(req pool.Request, change int) {
 
 // replaceRetainedValue makes req reproducible. When WithMinHold keeps a lock after the work is done, the lock's key
 // gets a new random value. The method replaces that value with one that is the same in each replay.
-func (w *world) replaceRetainedValue(req pool.Request) pool.Request {
+func (w *world) replaceRetainedValue(req protocol.Request) protocol.Request {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if req.RetainAs != "" && w.judge.compositeValues[req.RetainAs] == nil { // the value of Detach is not random
@@ -138,14 +139,14 @@ func (w *world) replaceRetainedValue(req pool.Request) pool.Request {
 }
 
 // withReproducibleValue returns req with a value that is the same in each replay, if req concerns a reader.
-func withReproducibleValue(req pool.Request) pool.Request {
+func withReproducibleValue(req protocol.Request) protocol.Request {
 	if isReader(req.Value) {
 		req.Value = readerOwner(req.Value)
 	}
 	return req
 }
 
-// Listen implements [pool.Listener].
+// Listen implements [protocol.Listener].
 func (l *link) Listen(ctx context.Context, channel string, up func(), handed func(value string)) error {
 	l.world.judge.checkAnyCaller(ctx, l, "Listen")
 	return l.redis.Listen(ctx, channel, up, handed)
@@ -154,11 +155,11 @@ func (l *link) Listen(ctx context.Context, channel string, up func(), handed fun
 // requestKey returns the number from which the random delays and faults of a request are derived. Plain releases are
 // numbered separately from releases that hand the lock to a waiting client. A client can send both at the same moment,
 // so a shared numbering would differ between replays. The same applies to probes and to copies of a request.
-func (l *link) requestKey(req pool.Request) uint64 {
+func (l *link) requestKey(req protocol.Request) uint64 {
 	w := l.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	kind := requestKind{req.Op, req.Value, req.Op == pool.Release && !req.HandOver && !req.Again && !l.client.spec.withoutQueues, isProbe(req), !req.FirstSent.IsZero()}
+	kind := requestKind{req.Op, req.Value, req.Op == protocol.Release && !req.HandOver && !req.Again && !l.client.spec.withoutQueues, isProbe(req), !req.FirstSent.IsZero()}
 	l.sentRequests[kind]++
 	op := uint64(req.Op)
 	if kind.plainRelease {
@@ -174,7 +175,7 @@ func (l *link) requestKey(req pool.Request) uint64 {
 	return mix(mixString(from, l.client.networkKey(req.Value)), op<<32|l.sentRequests[kind])
 }
 
-func requestText(req pool.Request) string {
+func requestText(req protocol.Request) string {
 	switch {
 	case isProbe(req):
 		return "probe"
@@ -184,7 +185,7 @@ func requestText(req pool.Request) string {
 	return req.Op.String()
 }
 
-func answerText(a pool.Answer, err error) string {
+func answerText(a protocol.Answer, err error) string {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return "context ended" // a deadline and a cancellation can coincide, and their order differs between replays
 	}
@@ -197,10 +198,10 @@ func answerText(a pool.Answer, err error) string {
 	return a.State.String()
 }
 
-// Do implements [pool.Commander].
+// Do implements [protocol.Commander].
 func (l *link) Do(ctx context.Context, timeout time.Duration, args ...any) (any, bool, error) {
 	if l.stoppedBy(ctx) {
-		return nil, false, pool.NotSent(ctx.Err())
+		return nil, false, protocol.NotSent(ctx.Err())
 	}
 	start := l.world.now()
 	r := l.receive(ctx, l.send(ctx, timeout, args, start))
@@ -249,7 +250,7 @@ func (l *link) receive(ctx context.Context, m *message) result {
 // usualIdle is the number of idle connections of a link without a connectionPool, unless a fault has dropped more.
 const usualIdle = 2
 
-// Idle implements [pool.Commander] and [pool.Idler].
+// Idle implements [protocol.Commander] and [protocol.Idler].
 func (l *link) Idle() int {
 	l.world.mu.Lock()
 	defer l.world.mu.Unlock()
@@ -273,7 +274,7 @@ func (l *link) send(ctx context.Context, timeout time.Duration, args []any, issu
 	}
 	switch {
 	case c.killed:
-		m.reply <- result{err: pool.NotSent(errKilled)}
+		m.reply <- result{err: protocol.NotSent(errKilled)}
 		m.done = true
 		return m
 	case l.connections != nil:

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/integration/lab/model"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // In worlds with model.World.Thirds, the clients have the default timeouts, so they wait for late answers and send
@@ -26,11 +26,11 @@ func (s *modelReplay) minHold() time.Duration {
 
 // A modelPool is the pool of a modelClient. Only a single, bounded pool lets the requests of a lock overlap.
 type modelPool struct {
-	*pool.Redis
+	*protocol.Redis
 	bounded bool
 }
 
-// Bounded implements [pool.Bounded].
+// Bounded implements [protocol.Bounded].
 func (p modelPool) Bounded() bool { return p.bounded }
 
 // A lateReply is the reply to a command that a node has run, but that its client has not yet received.

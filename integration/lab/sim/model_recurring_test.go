@@ -42,7 +42,7 @@ func (s *modelReplay) valueInUse(e model.Event) bool {
 	return s.ValueRecurs && e.Client == 2 && s.clients[0].releasing.Load()
 }
 
-// SharedClient implements [pool.Sharer].
+// SharedClient implements [protocol.Sharer].
 func (p modelPool) SharedClient() any {
 	c := p.Commander().(*connection)
 	if c.OneRedisClient && c.client < 3 {

@@ -15,6 +15,7 @@ import (
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/lock/machine"
 	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -172,7 +173,7 @@ func (c *modelClient) Bytes() owner.Bytes {
 	return owner.NewBytes()
 }
 
-// Do implements [pool.Commander].
+// Do implements [protocol.Commander].
 func (m *connection) Do(ctx context.Context, timeout time.Duration, args ...any) (any, bool, error) {
 	c := &command{m.client, m.node, args, make(chan result, 1)}
 	m.mu.Lock()
@@ -192,13 +193,13 @@ func (m *connection) Do(ctx context.Context, timeout time.Duration, args ...any)
 	case r := <-c.result:
 		return r.reply, false, r.err
 	case <-late:
-		return nil, false, pool.NoAnswer(timeout)
+		return nil, false, protocol.NoAnswer(timeout)
 	case <-ctx.Done():
 		return nil, false, ctx.Err()
 	}
 }
 
-// Idle implements [pool.Commander].
+// Idle implements [protocol.Commander].
 func (m *connection) Idle() int { return 0 }
 
 // The commands and scripts with which a client acquires, extends, retains and releases a lock. The events of the model
@@ -340,7 +341,7 @@ func (s *modelReplay) ask(e model.Event) {
 	for i, group := range e.Configuration {
 		for _, name := range group {
 			if nodes[name] == nil {
-				nodes[name] = modelPool{pool.NewRedis(&connection{s, e.Client, int(name - 'a')}), s.Thirds}
+				nodes[name] = modelPool{protocol.NewRedis(&connection{s, e.Client, int(name - 'a')}), s.Thirds}
 			}
 			groups[i] = append(groups[i], nodes[name])
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -117,7 +118,7 @@ func (w *world) transmit(m *message, now time.Duration) {
 	latency := w.latency(m, now, 1)
 	switch {
 	case w.down[m.node]:
-		w.push(event{at: now + 2*latency, key: m.key, kind: replyArrives, msg: m, reply: result{err: pool.NotSent(errRefused)}})
+		w.push(event{at: now + 2*latency, key: m.key, kind: replyArrives, msg: m, reply: result{err: protocol.NotSent(errRefused)}})
 	case w.affected(partition, m, now), w.affected(loseRequests, m, now):
 		w.loseMessage(m)
 	default:
@@ -299,7 +300,7 @@ func (w *world) tick() {
 		case replyArrives:
 			w.deliver(e.msg, e.reply)
 		case requestTimesOut:
-			w.deliver(e.msg, result{err: pool.NoAnswer(e.msg.timeout)})
+			w.deliver(e.msg, result{err: protocol.NoAnswer(e.msg.timeout)})
 		case faultBegins:
 			w.beginFault(e.fault, now)
 		case faultEnds:

@@ -71,7 +71,7 @@ func (w *world) serversOf(node int) []*server {
 	return []*server{w.servers[node]}
 }
 
-// errReadOnly is the error that a driver returns if a replica refuses a write: see [pool.Commander].
+// errReadOnly is the error that a driver returns if a replica refuses a write: see [protocol.Commander].
 var errReadOnly = errors.Join(&pool.ServerError{Message: "READONLY You can't write against a read only replica."}, pool.ErrClosed)
 
 // refusesAsReplica reports whether a replica answers a script with READONLY. All scripts try to write before they

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // Only the seeds of this file have calls of Once, which are composite calls. Their scenarios begin as ordinary ones, and the
@@ -97,10 +97,10 @@ func (k *compositeCall) job(ctx context.Context) error {
 	return err
 }
 
-var _ pool.Reader = (*link)(nil)
+var _ protocol.Reader = (*link)(nil)
 
-// Read implements [pool.Reader]. A standby reads the key of a node that grants no locks.
-func (l *link) Read(ctx context.Context, req pool.Request) (pool.Entry, error) {
+// Read implements [protocol.Reader]. A standby reads the key of a node that grants no locks.
+func (l *link) Read(ctx context.Context, req protocol.Request) (protocol.Entry, error) {
 	l.world.judge.checkAnyCaller(ctx, l, "Read")
 	key := l.requestKey(req)
 	l.client.maybePause(key, 1)
@@ -108,8 +108,8 @@ func (l *link) Read(ctx context.Context, req pool.Request) (pool.Entry, error) {
 	return l.redis.Read(&requestContext{Context: ctx, key: key}, req)
 }
 
-// Scan implements [pool.Reader]. No scenario calls it.
-func (l *link) Scan(context.Context, pool.Request, func([]pool.Entry)) error {
+// Scan implements [protocol.Reader]. No scenario calls it.
+func (l *link) Scan(context.Context, protocol.Request, func([]protocol.Entry)) error {
 	return errors.ErrUnsupported
 }
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -171,7 +171,7 @@ func (c *client) splitPatience() time.Duration {
 func (t *try) votes(round time.Duration) (yes, no quorum.Set) {
 	for _, a := range t.answers {
 		switch {
-		case a.op != pool.Acquire || a.round != round:
+		case a.op != protocol.Acquire || a.round != round:
 		case a.yes:
 			yes = yes.With(a.node)
 		case a.no:
@@ -191,4 +191,4 @@ func (j *judge) checkLockValidity(t *try, call history.Call) {
 }
 
 // isProbe reports whether a request only looks for a working connection. Its answer is not a vote.
-func isProbe(req pool.Request) bool { return req.Detour && req.FirstSent.IsZero() }
+func isProbe(req protocol.Request) bool { return req.Detour && req.FirstSent.IsZero() }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -71,7 +71,7 @@ func (c *clientSpec) defaultPause() time.Duration {
 }
 
 // recordSighting records the answer a to the request r, if the server has told who it is.
-func (l *link) recordSighting(r *requestContext, a pool.Answer, asked, now time.Duration) {
+func (l *link) recordSighting(r *requestContext, a protocol.Answer, asked, now time.Duration) {
 	i := slices.IndexFunc(r.messages, func(m *message) bool { return m.servedBy != nil && m.servedBy.id == a.Server })
 	if i < 0 {
 		return

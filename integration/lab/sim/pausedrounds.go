@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -31,7 +31,7 @@ func (r *repetition) asksAgain(node int) bool {
 }
 
 // roundOf returns the identifier (round.key) of the round that req belongs to. The caller must not hold the world's mu.
-func (l *link) roundOf(req pool.Request) time.Duration {
+func (l *link) roundOf(req protocol.Request) time.Duration {
 	c, w := l.client, l.world
 	key := c.roundOf(req)
 	if !c.spec.oneValue {
@@ -39,17 +39,17 @@ func (l *link) roundOf(req pool.Request) time.Duration {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if req.Op == pool.Release {
+	if req.Op == protocol.Release {
 		for of, r := range c.repetitions {
 			if of.value == req.Value && r.asked.Has(l.node) {
 				r.released = r.released.With(l.node)
 			}
 		}
 	}
-	if req.Op != pool.Acquire || req.Wait {
+	if req.Op != protocol.Acquire || req.Wait {
 		return key
 	}
-	if earlier, ok := l.onlyLooked[req.Value]; ok && req.Look == pool.AnyServer {
+	if earlier, ok := l.onlyLooked[req.Value]; ok && req.Look == protocol.AnyServer {
 		return earlier // the client repeats its acquire on a server that it has just met
 	}
 	now, of := w.now(), markedRound{req.Value, key}
@@ -69,16 +69,16 @@ func (l *link) roundOf(req pool.Request) time.Duration {
 }
 
 // recordVote records the answer to a request of the given round. The caller holds the world's mu.
-func (l *link) recordVote(req pool.Request, round time.Duration, a pool.Answer) {
+func (l *link) recordVote(req protocol.Request, round time.Duration, a protocol.Answer) {
 	mark := l.client.roundOf(req)
 	r := l.client.repetitions[markedRound{req.Value, mark}]
-	if req.Op != pool.Acquire || r == nil || round != mark+time.Duration(r.number) {
+	if req.Op != protocol.Acquire || r == nil || round != mark+time.Duration(r.number) {
 		return
 	}
 	switch a.State {
-	case pool.Yes:
+	case protocol.Yes:
 		r.granted = r.granted.With(l.node)
-	case pool.Other:
+	case protocol.Other:
 		r.taken = r.taken.With(l.node)
 	}
 }

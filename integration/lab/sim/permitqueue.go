@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/waitqueue"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -41,15 +42,15 @@ func (s *server) offerPermits(t time.Duration, args []any) (any, error) {
 	keys := args[2].(int64)
 	own := args[3+keys:]
 	has := func(word string) bool { return strings.Contains(own[5].(string), word) }
-	req := pool.Request{
+	req := protocol.Request{
 		Value: own[0].(string), Inbox: own[3].(string), Waited: time.Duration(own[4].(int64)) * time.Microsecond, Listens: has("listens"),
-		Permits: &pool.PermitRequest{
+		Permits: &protocol.PermitRequest{
 			Permits: int(own[1].(int64)), First: int(own[2].(int64)), Count: int(keys) - 2,
 			Collect: has("collect"), Decline: has("decline"), Leave: has("leave"),
 		},
 	}
 	q := s.permitQueue(t)
-	q.expires = s.milliseconds(t) + pool.QueueTTL.Milliseconds()
+	q.expires = s.milliseconds(t) + protocol.QueueTTL.Milliseconds()
 	a := q.Serve(s.around(t), req, func(permit int) (time.Duration, bool) {
 		name := args[5+(permit-req.Permits.First+req.Permits.Permits)%req.Permits.Permits]
 		k := s.find(lockIndex(name), t)

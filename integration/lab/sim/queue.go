@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/waitqueue"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // queue returns the wait queue of a lock. The result is empty if the queue has expired.
@@ -43,12 +43,12 @@ func (s *server) wait(t time.Duration, args []any) []any {
 		}
 		return []any{int64(0), k.expires - s.milliseconds(t), int64(0), k.value, "", int64(1)}
 	}
-	req := pool.Request{Value: value, Inbox: channel, Waited: time.Duration(own[3].(int64)) * time.Microsecond}
+	req := protocol.Request{Value: value, Inbox: channel, Waited: time.Duration(own[3].(int64)) * time.Microsecond}
 	req.Expiry = time.Duration(own[1].(int64)) * time.Millisecond
 	waitqueue.Flags(&req, flags)
 	if k.value == "" {
 		if first := q.Defer(s.around(t), req); first != "" {
-			s.reserve(lock, first, pool.Reservation, t)
+			s.reserve(lock, first, protocol.Reservation, t)
 		}
 	}
 	if k.value == "" || k.value == value {
@@ -89,7 +89,7 @@ func bookingDeadline(flags string) (milliseconds int64, books bool) {
 // handOver simulates the script handover.lua.
 func (s *server) handOver(t time.Duration, args []any) int64 {
 	lock, own := lockIndex(args[3]), args[3+args[2].(int64):]
-	req := pool.Request{Value: own[0].(string), Inbox: own[2].(string), Next: own[3].(string)}
+	req := protocol.Request{Value: own[0].(string), Inbox: own[2].(string), Next: own[3].(string)}
 	waitqueue.Flags(&req, own[1].(string))
 	k, q := s.find(lock, t), s.queue(lock, t)
 	switch {
@@ -135,7 +135,7 @@ func (s *server) retain(t time.Duration, args []any) int64 {
 	own := args[3+keys:]
 	value, newValue, ms := own[0].(string), own[1].(string), own[2].(int64)
 	k, q := s.find(lock, t), s.queue(lock, t)
-	notify := keys > 1 && len(own) > 3 && q.Withdraw(pool.Request{Inbox: own[3].(string), Value: value})
+	notify := keys > 1 && len(own) > 3 && q.Withdraw(protocol.Request{Inbox: own[3].(string), Value: value})
 	if k.value == value {
 		notify = notify || k.expires-s.milliseconds(t) > ms
 		s.recordRelease(k, t)

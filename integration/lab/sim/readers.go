@@ -7,7 +7,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A reader is a composite call with WithShared. Only the seeds from firstReaderSeed on have readers. All other calls of
@@ -56,7 +56,7 @@ func (g *generator) adaptToReaders(s *scenario) {
 var readerOwners = regexp.MustCompile(`(reader-[0-9p.]+)\S*\+reads=`)
 
 // isReader reports whether a value is that of a reader.
-func isReader(value string) bool { return strings.HasSuffix(value, pool.ReaderSuffix) }
+func isReader(value string) bool { return strings.HasSuffix(value, protocol.ReaderSuffix) }
 
 // readerOwner returns the part of a reader's value that identifies the call and the lock.
 func readerOwner(value string) string {

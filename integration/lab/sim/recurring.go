@@ -8,6 +8,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -37,7 +38,7 @@ const awaitLimit = 30 * time.Second
 // An awaitedRequest is an acquire or a release of a recurring value, from the moment at which the pool receives it.
 type awaitedRequest struct {
 	value    string
-	op       pool.Op
+	op       protocol.Op
 	restores bool          // the acquire serves an extension
 	from, to time.Duration // to is never while the pool has the request
 	err      error
@@ -45,13 +46,13 @@ type awaitedRequest struct {
 
 // awaitedSent checks that a client with recurring values keeps the order of redsync, and returns the function that records
 // the end of the request. The caller of either function holds the world's mu.
-func (j *judge) awaitedSent(ctx context.Context, l *link, req pool.Request) (done func(error)) {
+func (j *judge) awaitedSent(ctx context.Context, l *link, req protocol.Request) (done func(error)) {
 	c, t := l.client, j.tries[req.Value]
-	if !c.spec.oneValue || t == nil || (req.Op != pool.Acquire && req.Op != pool.Release) {
+	if !c.spec.oneValue || t == nil || (req.Op != protocol.Acquire && req.Op != protocol.Release) {
 		return func(error) {}
 	}
-	restores := req.Op == pool.Acquire && t.until != 0 && t.mutex.direct()
-	endsEarly := req.Op == pool.Acquire && !l.Traits().HasQueue && req.Timeout < awaitLimit
+	restores := req.Op == protocol.Acquire && t.until != 0 && t.mutex.direct()
+	endsEarly := req.Op == protocol.Acquire && !l.Traits().HasQueue && req.Timeout < awaitLimit
 	if !restores && (!scope.IsAwaited(ctx) || endsEarly) {
 		j.report(ruleLateRelease, "%s would leave the %v of %s to its client for node %d", c.name, req.Op, t.value, l.node)
 	}
@@ -64,17 +65,17 @@ func (j *judge) awaitedSent(ctx context.Context, l *link, req pool.Request) (don
 }
 
 // checkOrder checks that req overtakes no request of its value, and that no release is repeated.
-func (j *judge) checkOrder(l *link, t *try, req pool.Request) {
+func (j *judge) checkOrder(l *link, t *try, req protocol.Request) {
 	releases := 0 // since the latest acquire
 	for _, r := range l.awaited {
 		if r.value != req.Value || r.restores || errors.Is(r.err, scope.ErrLeftQueue) {
 			continue
 		}
-		if r.to == never && (r.op == pool.Acquire || req.Op == pool.Acquire) {
+		if r.to == never && (r.op == protocol.Acquire || req.Op == protocol.Acquire) {
 			j.report(ruleLateRelease, "%s's %v of %s overtakes its %v on node %d", l.client.name, req.Op, t.value, r.op, l.node)
 		}
 		releases++
-		if r.op == pool.Acquire {
+		if r.op == protocol.Acquire {
 			releases = 0
 		}
 	}
@@ -82,7 +83,7 @@ func (j *judge) checkOrder(l *link, t *try, req pool.Request) {
 	if t.missedLastRound(l.node) {
 		allowed = 1 + t.unlockCalls
 	}
-	if req.Op == pool.Release && releases >= allowed {
+	if req.Op == protocol.Release && releases >= allowed {
 		j.report(ruleLateRelease, "%s repeats the release of %s on node %d", l.client.name, t.value, l.node)
 	}
 }
@@ -91,7 +92,7 @@ func (j *judge) checkOrder(l *link, t *try, req pool.Request) {
 // That round has a release of its own, which can leave its lane after Unlock has begun.
 func (t *try) missedLastRound(node int) (missed bool) {
 	for _, a := range t.answers {
-		if a.node == node && a.op == pool.Acquire {
+		if a.node == node && a.op == protocol.Acquire {
 			missed = a.round < t.lastRound().key
 		}
 	}
@@ -103,7 +104,7 @@ func (j *judge) checkUnlockAwaited(m *mutex, call history.Call) {
 	var open quorum.Set
 	for _, l := range m.client.links {
 		for _, r := range l.awaited {
-			if r.value == call.Value && r.op == pool.Release && r.from >= call.Start && r.to == never {
+			if r.value == call.Value && r.op == protocol.Release && r.from >= call.Start && r.to == never {
 				open = open.With(l.node)
 			}
 		}
@@ -189,7 +190,7 @@ func (j *judge) checkKeyUndone(t *try, node int, gone time.Duration) {
 		if r.value != t.value {
 			continue
 		}
-		if r.to == never || r.err != nil || r.restores || r.op == pool.Release {
+		if r.to == never || r.err != nil || r.restores || r.op == protocol.Release {
 			return
 		}
 		last = max(last, r.to)

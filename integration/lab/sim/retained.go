@@ -6,7 +6,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -70,7 +70,7 @@ func (j *judge) lockRetained(f *function, d time.Duration) {
 func (f *function) acquired() time.Duration {
 	var yes quorum.Set
 	for _, a := range f.try.answers {
-		if a.op == pool.Acquire && a.yes {
+		if a.op == protocol.Acquire && a.yes {
 			if yes = yes.With(a.node); f.mutex.rule().won(yes) {
 				return a.at
 			}

@@ -4,12 +4,12 @@ import (
 	"context"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/internal/traits"
-	"github.com/redlatch/redlatch/pool"
 )
 
-// Traits implements [traits.Pool]. In half of the scenarios, a bounded link imitates a driver with a [pool.Starter].
+// Traits implements [traits.Pool]. In half of the scenarios, a bounded link imitates a driver with a [protocol.Starter].
 func (l *link) Traits() traits.Traits {
 	t := traits.Traits{HasQueue: l.connections != nil, Waits: l.connections != nil, Multiplexes: l.connections == nil}
 	if l.Bounded() && l.world.s.seed%2 == 1 {
@@ -18,15 +18,15 @@ func (l *link) Traits() traits.Traits {
 	return t
 }
 
-// StartWithRecovery imitates [pool.Redis.Start].
-func (l *link) StartWithRecovery(ctx context.Context, req pool.Request, wait time.Duration) (pool.Answer, func(context.Context) (pool.Answer, error)) {
+// StartWithRecovery imitates [protocol.Redis.Start].
+func (l *link) StartWithRecovery(ctx context.Context, req protocol.Request, wait time.Duration) (protocol.Answer, func(context.Context) (protocol.Answer, error)) {
 	parent := &scope.Hedging{Values: ctx}
 	own, cancel := context.WithCancel(parent)
 	if end, ok := ctx.Deadline(); ok {
 		cancel()
 		own, cancel = context.WithDeadline(parent, end)
 	}
-	var a pool.Answer
+	var a protocol.Answer
 	var err error
 	done := make(chan struct{})
 	go func() {
@@ -44,7 +44,7 @@ func (l *link) StartWithRecovery(ctx context.Context, req pool.Request, wait tim
 	case <-ctx.Done():
 	case <-timer.C:
 	}
-	return pool.Answer{}, func(ctx context.Context) (pool.Answer, error) {
+	return protocol.Answer{}, func(ctx context.Context) (protocol.Answer, error) {
 		defer context.AfterFunc(ctx, func() {
 			if wait, ok := scope.Overtaken(ctx); ok {
 				parent.Overtake(wait)

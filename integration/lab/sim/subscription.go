@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -33,9 +34,9 @@ type subscriptionEvent struct {
 // dialTimeout is how long a client waits for a connection.
 const dialTimeout = time.Second
 
-var _ pool.Subscriber = (*link)(nil)
+var _ protocol.Subscriber = (*link)(nil)
 
-// Subscribe implements [pool.Subscriber].
+// Subscribe implements [protocol.Subscriber].
 func (l *link) Subscribe(ctx context.Context, channel string, subscribed func(), message func(payload string)) error {
 	sub := l.startSubscription(channel)
 	defer func() {
@@ -50,7 +51,7 @@ func (l *link) Subscribe(ctx context.Context, channel string, subscribed func(),
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-dialTimer.C:
-			return pool.NotSent(errRefused)
+			return protocol.NotSent(errRefused)
 		case e := <-sub.events:
 			l.client.waitIfPaused(e.key)
 			switch {
@@ -62,7 +63,7 @@ func (l *link) Subscribe(ctx context.Context, channel string, subscribed func(),
 			default:
 				l.world.mu.Lock()
 				l.client.notifiedAt = l.world.now()
-				l.world.judge.handoffArrived(l, pool.ParseHandoff(e.payload), l.world.now())
+				l.world.judge.handoffArrived(l, protocol.ParseHandoff(e.payload), l.world.now())
 				l.world.mu.Unlock()
 				message(e.payload)
 			}
@@ -85,9 +86,9 @@ func (l *link) startSubscription(channel string) *subscription {
 	latency := w.latency(m, now, 1)
 	switch {
 	case c.killed:
-		w.push(event{at: now + latency, key: sub.key, kind: subscriptionEventArrives, subscription: sub, subscriptionEvent: subscriptionEvent{err: pool.NotSent(errKilled)}})
+		w.push(event{at: now + latency, key: sub.key, kind: subscriptionEventArrives, subscription: sub, subscriptionEvent: subscriptionEvent{err: protocol.NotSent(errKilled)}})
 	case w.down[l.node]:
-		w.push(event{at: now + 2*latency, key: sub.key, kind: subscriptionEventArrives, subscription: sub, subscriptionEvent: subscriptionEvent{err: pool.NotSent(errRefused)}})
+		w.push(event{at: now + 2*latency, key: sub.key, kind: subscriptionEventArrives, subscription: sub, subscriptionEvent: subscriptionEvent{err: protocol.NotSent(errRefused)}})
 	case w.affected(partition, m, now), w.affected(loseRequests, m, now):
 	default:
 		w.push(event{at: now + latency, key: sub.key, kind: subscriptionArrives, subscription: sub})

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -59,7 +60,7 @@ func (s *server) withCounterTTL(t time.Duration, inner string, args []any) (any,
 	reply, err := s.runScript(t, inner, args[:n])
 	if reply == int64(1) || c.expires > before {
 		now, expiry, ttl := s.milliseconds(t), args[keys+1].(int64), args[n+1].(int64)
-		c.expires = min(now+pool.MaxCounterTTL.Milliseconds(), max(max(now, (c.token+999)/1000)+ttl, now+expiry, before))
+		c.expires = min(now+protocol.MaxCounterTTL.Milliseconds(), max(max(now, (c.token+999)/1000)+ttl, now+expiry, before))
 	}
 	return reply, err
 }
@@ -89,7 +90,7 @@ func (s *server) fenceCounter(lock int, t time.Duration) *counter {
 // storeFence stores the greatest fencing token that the server has issued for a lock. The stored counter expires after
 // a day.
 func (s *server) storeFence(lock int, token int64, t time.Duration) {
-	s.helpers.fences[lock] = counter{token, s.incarnation.replID, s.milliseconds(t) + pool.MaxCounterTTL.Milliseconds()}
+	s.helpers.fences[lock] = counter{token, s.incarnation.replID, s.milliseconds(t) + protocol.MaxCounterTTL.Milliseconds()}
 }
 
 // guardTimeLeft simulates the script guard.lua. It returns the remaining milliseconds until the restart guard allows

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/waitqueue"
-	"github.com/redlatch/redlatch/pool"
 )
 
 var (
@@ -314,7 +314,7 @@ func (w *world) run() {
 	w.heal()
 	time.Sleep(w.cleanupTime())
 	w.judge.checkQueuesEmpty()
-	time.Sleep(2 * pool.QueueTTL) // abandoned wait queues expire in this time, even on a node with a slow clock
+	time.Sleep(2 * protocol.QueueTTL) // abandoned wait queues expire in this time, even on a node with a slow clock
 	w.judge.checkCleanup()
 	w.judge.checkGuardsWatched()
 	for _, c := range w.clients {

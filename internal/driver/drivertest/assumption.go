@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -20,7 +21,7 @@ func Assume[T comparable](t *testing.T, assumption string, got, want T) {
 // AssumeExhausted tests the error of a client that has no free connection, and does not wait for one.
 func AssumeExhausted(t *testing.T, node pool.Pool) {
 	t.Helper()
-	_, err := node.Ask(t.Context(), request(pool.Extend, "lock", "v"))
+	_, err := node.Ask(t.Context(), request(protocol.Extend, "lock", "v"))
 	t.Log("the error of the full pool:", err)
 	const text = "connection pool exhausted" // package internal/lock/node looks for it
 	recognized := errors.Is(err, pool.ErrNotSent) && strings.Contains(err.Error(), text)
@@ -30,7 +31,7 @@ func AssumeExhausted(t *testing.T, node pool.Pool) {
 // AssumeClosed tests the error of a client that the program has closed.
 func AssumeClosed(t *testing.T, node pool.Pool) {
 	t.Helper()
-	_, err := node.Ask(t.Context(), request(pool.Check, "lock", "v"))
+	_, err := node.Ask(t.Context(), request(protocol.Check, "lock", "v"))
 	t.Log("the error of the closed client:", err)
 	Assume(t, "the error of a closed client has a text that driver.ClientClosed knows", errors.Is(err, pool.ErrClientClosed), true)
 }

@@ -9,20 +9,21 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // RunCancelled tests that a cancelled call leaves its connection open. The client must not close it by itself.
 func RunCancelled(t *testing.T, dial Dial) {
 	n := newNetwork(t, dial)
-	want(t.Context(), t, n.node, request(pool.Acquire, "connects", "w"), pool.Yes)
+	want(t.Context(), t, n.node, request(protocol.Acquire, "connects", "w"), protocol.Yes)
 	n.proxy.Stop()
 	ctx, cancel := context.WithCancel(t.Context())
 	before, result := n.requests.Load(), make(chan error, 1)
 	go func() {
-		_, err := n.node.Ask(ctx, request(pool.Acquire, "lock", "v"))
+		_, err := n.node.Ask(ctx, request(protocol.Acquire, "lock", "v"))
 		result <- err
 	}()
 	Await(t, "the command", func() bool { return n.requests.Load() > before })
@@ -33,7 +34,7 @@ func RunCancelled(t *testing.T, dial Dial) {
 	n.proxy.Resume()
 	late := n.node.(traits.Pool).Traits().Late
 	Await(t, "the reply", func() bool { return !late.MayAcquire("v") })
-	want(t.Context(), t, n.node, request(pool.Check, "lock", "v"), pool.Yes)
+	want(t.Context(), t, n.node, request(protocol.Check, "lock", "v"), protocol.Yes)
 	if got := n.closed.Load(); got != 0 {
 		t.Errorf("got %d closed connections, want 0", got)
 	}
@@ -48,19 +49,19 @@ func RunReplica(t *testing.T, dial Dial) {
 	}
 	start := time.Now()
 	for range 100 {
-		if _, err := n.node.Ask(t.Context(), request(pool.Acquire, "lock", "v")); err == nil {
+		if _, err := n.node.Ask(t.Context(), request(protocol.Acquire, "lock", "v")); err == nil {
 			t.Fatal("a replica has answered")
 		}
 	}
 	if got, most := n.closed.Load(), 2*(1+int32(time.Since(start)/time.Second)); got > most {
 		t.Errorf("100 calls have closed %d connections, want at most %d", got, most)
 	}
-	n.proxy.Redirect(pooltest.NewServer(t).Addr())
+	n.proxy.Redirect(protocoltest.NewServer(t).Addr())
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	each(ctx, func(ctx context.Context, name string) {
 		for {
-			_, err := ask(ctx, n.node, request(pool.Check, name, "v"))
+			_, err := ask(ctx, n.node, request(protocol.Check, name, "v"))
 			if err == nil {
 				return
 			}
@@ -107,7 +108,7 @@ func fullServer(t *testing.T, n *network) {
 	fewest := int32(attempts + 1)
 	for range 6 { // on a busy machine, the pause can end between two calls
 		before := n.opened.Load()
-		if _, err := n.node.Ask(t.Context(), request(pool.Check, "lock", "v")); err == nil {
+		if _, err := n.node.Ask(t.Context(), request(protocol.Check, "lock", "v")); err == nil {
 			t.Fatal("got an answer")
 		}
 		fewest = min(fewest, n.opened.Load()-before)
@@ -123,14 +124,14 @@ func fullServer(t *testing.T, n *network) {
 // A network connects a node to a server through a relay and a proxy.
 type network struct {
 	*relay
-	proxy  *pooltest.Proxy
-	server *pooltest.Server
+	proxy  *protocoltest.Proxy
+	server *protocoltest.Server
 	node   pool.Pool
 }
 
 func newNetwork(t *testing.T, dial Dial) *network {
-	n := &network{server: pooltest.NewServer(t)}
-	n.proxy = pooltest.NewProxy(t, n.server.Addr())
+	n := &network{server: protocoltest.NewServer(t)}
+	n.proxy = protocoltest.NewProxy(t, n.server.Addr())
 	n.relay = newRelay(t, n.proxy.Addr())
 	n.node = dial(t, n.addr)
 	t.Cleanup(n.proxy.Refuse) // some clients cannot be closed while their connections hang
@@ -143,9 +144,9 @@ func (n *network) openSeveral(t *testing.T) {
 	defer n.proxy.DelayHandshakes(0)
 	var calls sync.WaitGroup
 	for i := range 2 * callers {
-		req := request(pool.Check, fmt.Sprint("lock ", i), "v")
+		req := request(protocol.Check, fmt.Sprint("lock ", i), "v")
 		req.Timeout += time.Duration(i) * time.Minute // so that the calls do not share a batch
-		calls.Go(func() { want(t.Context(), t, n.node, req, pool.Absent) })
+		calls.Go(func() { want(t.Context(), t, n.node, req, protocol.Absent) })
 	}
 	calls.Wait()
 }

@@ -12,8 +12,9 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // Open returns a node whose client runs h around each command. The client is closed when the test ends.
@@ -46,7 +47,7 @@ func RunPrefix(t *testing.T, open Open) {
 // is under way, so a batching pool uses batches.
 func RunLateAcquire(t *testing.T, open Open) {
 	t.Parallel()
-	server := pooltest.NewServer(t)
+	server := protocoltest.NewServer(t)
 	ctx, giveUp := context.WithCancel(t.Context())
 	defer giveUp()
 	busy, resume, sent := make(chan struct{}), make(chan struct{}), make(chan struct{})
@@ -68,7 +69,7 @@ func RunLateAcquire(t *testing.T, open Open) {
 		}
 		return next(context.WithoutCancel(ctx))
 	})
-	go node.Ask(t.Context(), request(pool.Check, "busy", "v"))
+	go node.Ask(t.Context(), request(protocol.Check, "busy", "v"))
 	<-busy
 	m := redlatch.New(node).NewMutex("lock", redlatch.WithExpiry(time.Hour), redlatch.WithNodeTimeout(200*time.Millisecond))
 	for ctx.Err() == nil {
@@ -82,15 +83,15 @@ func RunLateAcquire(t *testing.T, open Open) {
 	<-sent
 	direct := open(t, server.Addr(), pass)
 	Await(t, "the release of the late key", func() bool {
-		a, _ := direct.Ask(t.Context(), request(pool.Check, "lock", "v"))
-		return a.State == pool.Absent
+		a, _ := direct.Ask(t.Context(), request(protocol.Check, "lock", "v"))
+		return a.State == protocol.Absent
 	})
 }
 
 // RunUncounted tests a hook that can keep the driver from counting the attempts of a command. A lost reply must still
 // give the lock, but a doubt must neither confirm a release nor claim the key of another client.
 func RunUncounted(t *testing.T, open Open) {
-	addr := pooltest.NewServer(t).Addr()
+	addr := protocoltest.NewServer(t).Addr()
 	r := newRelay(t, addr)
 	node := open(t, r.addr, func(ctx context.Context, _ []string, next func(context.Context) error) error {
 		if err := ctx.Err(); err != nil { // the driver for rueidis counts these calls
@@ -100,24 +101,24 @@ func RunUncounted(t *testing.T, open Open) {
 	})
 	holder := open(t, addr, pass)
 	each(t.Context(), func(ctx context.Context, name string) {
-		want(ctx, t, holder, request(pool.Acquire, name, "shared"), pool.Yes)
-		reused := request(pool.Acquire, name, "shared")
+		want(ctx, t, holder, request(protocol.Acquire, name, "shared"), protocol.Yes)
+		reused := request(protocol.Acquire, name, "shared")
 		reused.Reused = true
 		explained := reused
 		explained.Explain = true
-		for _, req := range []pool.Request{reused, explained, request(pool.Release, name, "expired")} {
+		for _, req := range []protocol.Request{reused, explained, request(protocol.Release, name, "expired")} {
 			start := time.Now()
 			a, err := ask(ctx, node, req)
 			if err != nil && req.Reused && time.Since(start) > time.Second { // on a busy machine, the read timeout can pass
 				continue
 			}
-			if a.State != pool.Other || a.Resent || err != nil {
+			if a.State != protocol.Other || a.Resent || err != nil {
 				t.Errorf("%v %s: got %+v, %v, want Other without Resent", req.Op, name, a, err)
 			}
 		}
 	})
 	r.loseReplyTo("lost")
-	if a, err := node.Ask(t.Context(), request(pool.Acquire, "lost", "v")); a.State != pool.Yes || err != nil {
+	if a, err := node.Ask(t.Context(), request(protocol.Acquire, "lost", "v")); a.State != protocol.Yes || err != nil {
 		t.Errorf("after a lost reply: got %+v, %v, want the lock", a, err)
 	}
 }
@@ -133,8 +134,8 @@ type caller struct{}
 // prefixed tests that a held lock is not granted again through a hook that adds a key prefix. Each fault makes the
 // driver repeat commands, and each attempt needs the prefix exactly once.
 func prefixed(t *testing.T, open Open, prefix func(context.Context) string) {
-	addr := pooltest.NewServer(t).Addr()
-	proxy := pooltest.NewProxy(t, addr)
+	addr := protocoltest.NewServer(t).Addr()
+	proxy := protocoltest.NewProxy(t, addr)
 	holder := open(t, addr, pass)
 	other := open(t, proxy.Addr(), func(ctx context.Context, keys []string, next func(context.Context) error) error {
 		for i := range keys {
@@ -143,17 +144,17 @@ func prefixed(t *testing.T, open Open, prefix func(context.Context) string) {
 		return next(ctx)
 	})
 	each(t.Context(), func(ctx context.Context, name string) {
-		want(ctx, t, holder, request(pool.Acquire, prefix(ctx)+name, "holder"), pool.Yes)
+		want(ctx, t, holder, request(protocol.Acquire, prefix(ctx)+name, "holder"), protocol.Yes)
 	})
 	coldScripts := func() {} // the holder has not run a script
 	for _, fault := range []func(){coldScripts, proxy.Cut, proxy.Demote} {
 		fault()
 		each(t.Context(), func(ctx context.Context, name string) {
-			req := request(pool.Acquire, name, "rival")
+			req := request(protocol.Acquire, name, "rival")
 			for _, req.Explain = range []bool{true, false} {
-				want(ctx, t, other, req, pool.Other)
+				want(ctx, t, other, req, protocol.Other)
 			}
-			want(ctx, t, other, request(pool.Extend, name, "holder"), pool.Yes)
+			want(ctx, t, other, request(protocol.Extend, name, "holder"), protocol.Yes)
 		})
 	}
 }
@@ -161,7 +162,7 @@ func prefixed(t *testing.T, open Open, prefix func(context.Context) string) {
 // traced tests that a hook sees each command with the context of its own caller.
 func traced(t *testing.T, open Open) {
 	var spans atomic.Int32
-	server := pooltest.NewServer(t)
+	server := protocoltest.NewServer(t)
 	node := open(t, server.Addr(), func(ctx context.Context, keys []string, next func(context.Context) error) error {
 		if spans.Add(1); ctx.Value(caller{}) != keys[0] {
 			t.Errorf("got the context of %v for %s", ctx.Value(caller{}), keys[0])
@@ -169,8 +170,8 @@ func traced(t *testing.T, open Open) {
 		return next(ctx)
 	})
 	each(t.Context(), func(ctx context.Context, name string) {
-		for _, op := range []pool.Op{pool.Acquire, pool.Extend, pool.Check, pool.Release} {
-			want(ctx, t, node, request(op, name, "v"), pool.Yes)
+		for _, op := range []protocol.Op{protocol.Acquire, protocol.Extend, protocol.Check, protocol.Release} {
+			want(ctx, t, node, request(op, name, "v"), protocol.Yes)
 		}
 	})
 	if got, want := int(spans.Load()), server.Count("SET")+server.Count("EVALSHA")+server.Count("EVAL"); got != want {
@@ -184,7 +185,7 @@ func timed(t *testing.T, open Open) {
 	ctx, giveUp := context.WithTimeout(t.Context(), testTimeout)
 	defer giveUp()
 	var seen atomic.Int32
-	addr := pooltest.NewServer(t).Addr()
+	addr := protocoltest.NewServer(t).Addr()
 	direct := open(t, addr, pass)
 	node := open(t, addr, func(ctx context.Context, _ []string, next func(context.Context) error) error {
 		ctx, cancel := context.WithTimeout(ctx, testTimeout)
@@ -198,12 +199,12 @@ func timed(t *testing.T, open Open) {
 		return err
 	})
 	each(ctx, func(ctx context.Context, name string) {
-		_, err := ask(ctx, node, request(pool.Acquire, name, "v"))
+		_, err := ask(ctx, node, request(protocol.Acquire, name, "v"))
 		if !errors.Is(err, context.Canceled) {
 			t.Errorf("%s: got %v, want context.Canceled", name, err)
 		}
 		if errors.Is(err, pool.ErrNotSent) {
-			want(t.Context(), t, direct, request(pool.Check, name, "v"), pool.Absent)
+			want(t.Context(), t, direct, request(protocol.Check, name, "v"), protocol.Absent)
 		}
 	})
 }
@@ -212,21 +213,23 @@ func timed(t *testing.T, open Open) {
 func rejected(t *testing.T, open Open) {
 	errOpen := errors.New("the circuit is open")
 	var closed atomic.Bool
-	node := open(t, pooltest.NewServer(t).Addr(), func(ctx context.Context, _ []string, next func(context.Context) error) error {
+	node := open(t, protocoltest.NewServer(t).Addr(), func(ctx context.Context, _ []string, next func(context.Context) error) error {
 		if !closed.Load() {
 			return errOpen
 		}
 		return next(ctx)
 	})
 	each(t.Context(), func(ctx context.Context, name string) {
-		for _, op := range []pool.Op{pool.Acquire, pool.Extend} {
+		for _, op := range []protocol.Op{protocol.Acquire, protocol.Extend} {
 			if a, err := ask(ctx, node, request(op, name, "v")); !errors.Is(err, errOpen) {
 				t.Errorf("%v %s: got %v, %v, want the breaker's error", op, name, a.State, err)
 			}
 		}
 	})
 	closed.Store(true)
-	each(t.Context(), func(ctx context.Context, name string) { want(ctx, t, node, request(pool.Acquire, name, "w"), pool.Yes) })
+	each(t.Context(), func(ctx context.Context, name string) {
+		want(ctx, t, node, request(protocol.Acquire, name, "w"), protocol.Yes)
+	})
 }
 
 func pass(ctx context.Context, _ []string, next func(context.Context) error) error { return next(ctx) }
@@ -241,12 +244,12 @@ func each(ctx context.Context, f func(ctx context.Context, name string)) {
 	wait.Wait()
 }
 
-func request(op pool.Op, name, value string) pool.Request {
-	return pool.Request{Op: op, Name: name, Value: value, Expiry: time.Hour, Timeout: testTimeout}
+func request(op protocol.Op, name, value string) protocol.Request {
+	return protocol.Request{Op: op, Name: name, Value: value, Expiry: time.Hour, Timeout: testTimeout}
 }
 
 // ask sends a request. For half of the names, it uses the method Start instead of Ask, as a Locker does.
-func ask(ctx context.Context, node pool.Pool, req pool.Request) (pool.Answer, error) {
+func ask(ctx context.Context, node pool.Pool, req protocol.Request) (protocol.Answer, error) {
 	starter, ok := node.(*driver.Node)
 	if !ok || req.Name[len(req.Name)-1]%2 == 0 {
 		return node.Ask(ctx, req)
@@ -259,7 +262,7 @@ func ask(ctx context.Context, node pool.Pool, req pool.Request) (pool.Answer, er
 }
 
 // want tests the answer to a request. It repeats the request if the node has found only stale connections.
-func want(ctx context.Context, t *testing.T, node pool.Pool, req pool.Request, state pool.State) {
+func want(ctx context.Context, t *testing.T, node pool.Pool, req protocol.Request, state protocol.State) {
 	t.Helper()
 	a, err := ask(ctx, node, req)
 	for end := time.Now().Add(testTimeout); errors.Is(err, pool.ErrClosed) && time.Now().Before(end); {

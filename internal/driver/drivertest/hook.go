@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A Hook is a program's code around one command. It can edit the keys in place, and calls next to send the command.
@@ -81,7 +81,7 @@ func Plain(args ...any) {
 // WantLimits tests what a pool reports about its client.
 func WantLimits(t *testing.T, name string, p any, rehashes bool, connections int) {
 	t.Helper()
-	if r, c := p.(pool.Rehasher).Rehashes(), p.(pool.Limited).Connections(); r != rehashes || c != connections {
+	if r, c := p.(protocol.Rehasher).Rehashes(), p.(protocol.Limited).Connections(); r != rehashes || c != connections {
 		t.Errorf("%s: got Rehashes %v and %d connections, want %v and %d", name, r, c, rehashes, connections)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -42,9 +43,9 @@ func overtakenIsNotResent(t *testing.T, n *network) {
 		for i := range errs {
 			name := fmt.Sprint("lock ", try, i)
 			if i == 1 {
-				calls.Go(func() { errs[i] = n.acquireAndCheck(ctx, name, pool.Yes) })
+				calls.Go(func() { errs[i] = n.acquireAndCheck(ctx, name, protocol.Yes) })
 			} else {
-				calls.Go(func() { errs[i] = n.acquireAndCheck(overtaken, name, pool.Absent) })
+				calls.Go(func() { errs[i] = n.acquireAndCheck(overtaken, name, protocol.Absent) })
 			}
 		}
 		overtake()
@@ -55,12 +56,12 @@ func overtakenIsNotResent(t *testing.T, n *network) {
 }
 
 // acquireAndCheck sends an acquire. If its connection hangs, the key must afterwards have the wanted state.
-func (n *network) acquireAndCheck(ctx context.Context, name string, want pool.State) error {
-	_, err := n.node.Ask(ctx, request(pool.Acquire, name, "v"))
+func (n *network) acquireAndCheck(ctx context.Context, name string, want protocol.State) error {
+	_, err := n.node.Ask(ctx, request(protocol.Acquire, name, "v"))
 	if err == nil && ctx.Err() == nil { // the client has found a working connection in time
 		return nil
 	}
-	a, err := n.node.Ask(context.WithoutCancel(ctx), request(pool.Check, name, "v"))
+	a, err := n.node.Ask(context.WithoutCancel(ctx), request(protocol.Check, name, "v"))
 	if err != nil || a.State != want {
 		return fmt.Errorf("%s: got the state %v and the error %v, want %v", name, a.State, err, want)
 	}
@@ -79,7 +80,7 @@ func overtakenReceivesReply(t *testing.T, n *network) {
 		errs := make([]error, 2) // the second call joins a batch
 		for i := range errs {
 			calls.Go(func() {
-				_, err := n.node.Ask(overtaken, request(pool.Acquire, fmt.Sprint("lock ", try, i), "v"))
+				_, err := n.node.Ask(overtaken, request(protocol.Acquire, fmt.Sprint("lock ", try, i), "v"))
 				if !errors.Is(err, pool.ErrNotSent) { // a pool that tests its connections has not sent the acquire yet
 					errs[i] = err
 				}

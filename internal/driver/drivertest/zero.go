@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -36,7 +37,7 @@ func RunMock(t *testing.T, node pool.Pool) {
 	locker := redlatch.New(node).With(redlatch.WithExpiry(time.Hour))
 	holder := locker.NewMutex("lock")
 	Eventually(t, holder.TryLock)
-	want(t.Context(), t, node, request(pool.Acquire, "lock", "rival"), pool.Other)
+	want(t.Context(), t, node, request(protocol.Acquire, "lock", "rival"), protocol.Other)
 	WantPolling(t, "the mock", node)
 	Eventually(t, holder.Extend)
 	if err := errors.Join(holder.Unlock(t.Context()), locker.Close(t.Context())); err != nil {

@@ -14,9 +14,10 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // A Kind is a function that creates a go-redis client for the server at addr, and returns a node that uses the client.
@@ -28,7 +29,7 @@ func RunKinds(t *testing.T, kinds map[string]Kind) {
 	for name, open := range kinds {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			pooltest.RunNetwork(t, pooltest.NewServer(t).Addr(), open)
+			protocoltest.RunNetwork(t, protocoltest.NewServer(t).Addr(), open)
 		})
 	}
 }
@@ -36,9 +37,9 @@ func RunKinds(t *testing.T, kinds map[string]Kind) {
 // RunNoNotifications tests that clients of the given kinds report that they do not support notifications.
 func RunNoNotifications(t *testing.T, kinds map[string]Kind) {
 	for name, open := range kinds {
-		node := open(t, pooltest.NewServer(t).Addr())
-		err := node.(pool.Listener).Listen(t.Context(), "inbox", func() { t.Errorf("%s: up", name) }, func(string) {})
-		if !errors.Is(err, pool.ErrNoNotifications) {
+		node := open(t, protocoltest.NewServer(t).Addr())
+		err := node.(protocol.Listener).Listen(t.Context(), "inbox", func() { t.Errorf("%s: up", name) }, func(string) {})
+		if !errors.Is(err, protocol.ErrNoNotifications) {
 			t.Errorf("%s: got %v, want ErrNoNotifications", name, err)
 		}
 	}
@@ -48,7 +49,7 @@ func RunNoNotifications(t *testing.T, kinds map[string]Kind) {
 // context is cancelled, and then the reply is lost. The "open" function must create a client that has retries enabled
 // and connects with the given dial function.
 func RunGivenUp(t *testing.T, open func(t testing.TB, dial func() (net.Conn, error)) pool.Pool) {
-	s := pooltest.NewServer(t)
+	s := protocoltest.NewServer(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	dialer := &lossyDialer{addr: s.Addr(), release: make(chan struct{})}
 	dialer.sent = func() {
@@ -58,11 +59,11 @@ func RunGivenUp(t *testing.T, open func(t testing.TB, dial func() (net.Conn, err
 		cancel()
 	}
 	node := open(t, dialer.dial)
-	check := pool.Request{Op: pool.Check, Name: "n", Value: "v", Timeout: testTimeout}
+	check := protocol.Request{Op: protocol.Check, Name: "n", Value: "v", Timeout: testTimeout}
 	if _, err := node.Ask(context.Background(), check); err != nil {
 		t.Fatal(err)
 	}
-	_, err := node.Ask(ctx, pool.Request{Op: pool.Acquire, Name: "given up", Value: "v", Expiry: time.Minute, Timeout: testTimeout})
+	_, err := node.Ask(ctx, protocol.Request{Op: protocol.Acquire, Name: "given up", Value: "v", Expiry: time.Minute, Timeout: testTimeout})
 	if !errors.Is(err, context.Canceled) || errors.Is(err, pool.ErrNotSent) {
 		t.Errorf("got %v, want an error that matches context.Canceled, and not ErrNotSent", err)
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // A booking is a request for the lock that the only node serves later, during the release of the present holder. The answer
-// is a notification, which saves one of the two round trips of a handoff: see [pool.Request.Booking].
+// is a notification, which saves one of the two round trips of a handoff: see [protocol.Request.Booking].
 //
 // The notification names its request, and the node has set the key with the whole expiry after that request was sent. The
 // validity therefore counts from before the request, as it does after any other answer (S3).
@@ -107,7 +107,7 @@ func (l *Lease) Accept(ctx context.Context) Outcome {
 // GrantsBooking reports whether a release that begins now would grant the booking of the next client.
 func (l *Lease) GrantsBooking() bool { return l.releaseBooking() != 0 }
 
-// releaseBooking returns [pool.Request.Booking] for the holder's release. After a long turn, the release neither grants a
+// releaseBooking returns [protocol.Request.Booking] for the holder's release. After a long turn, the release neither grants a
 // booking nor makes the next client book, because the next turn is probably long too.
 func (l *Lease) releaseBooking() uint64 {
 	if l.booking.number == 0 || l.now().Sub(l.acquired) > l.booking.shortTurn { // a free lock saves the reading of the clock

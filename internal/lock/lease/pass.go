@@ -4,14 +4,14 @@ import (
 	"context"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // This file contains the part of a [Ticket] that passes an acquired permit on.
 
 // Acquired records the permit that the client has acquired. Its offer stays until DropOffer or the release.
 func (t *Ticket) Acquired(permit int) {
-	t.pass = pool.Pass{Name: t.asker.lock.Key, Value: t.Value(), Permits: t.permits, Permit: permit}
+	t.pass = protocol.Pass{Name: t.asker.lock.Key, Value: t.Value(), Permits: t.permits, Permit: permit}
 }
 
 // DropOffer leaves the wait queues while the work on the acquired permit begins. For took, see [Ticket.Leave].
@@ -25,7 +25,7 @@ func (t *Ticket) Dropping() Departure { return t.dropping }
 
 // Pass returns the [Ending.Pass] for the acquired permit, or nil if the nodes have no wait queues for permits. The pointer
 // is always the same, so that repeated releases are equal.
-func (t *Ticket) Pass() *pool.Pass {
+func (t *Ticket) Pass() *protocol.Pass {
 	if !t.asker.claim.MayHaveEntry() {
 		return nil
 	}

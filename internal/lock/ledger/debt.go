@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/request"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A release can reach the server before the acquire that was sent ahead of it. The acquire is then assumed to arrive
@@ -35,7 +35,7 @@ const (
 
 // A Receipt is the result of one release on one node.
 type Receipt struct {
-	pool.Answer
+	protocol.Answer
 	Err   error
 	Early bool // when the release was sent, the client library could still send an acquire of the value
 }
@@ -64,7 +64,7 @@ func (l Ledger) OwedAfter(q *request.Spec, r Receipt) Debt {
 
 // After returns what is left of d after the node has received the release q.
 func (d Debt) After(q *request.Spec, r Receipt) Debt {
-	deleted := r.State == pool.Yes && q.Permits == nil // the queue of permits does not tell whether it had an entry
+	deleted := r.State == protocol.Yes && q.Permits == nil // the queue of permits does not tell whether it had an entry
 	switch {
 	case r.Err != nil: // the server may be loading, busy, or not yet a master
 		return d.again(d.times, 0)

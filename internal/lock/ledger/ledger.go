@@ -7,7 +7,7 @@ package ledger
 
 import (
 	"github.com/redlatch/redlatch/internal/lock/request"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A Ledger records what one value may have left on one node. The zero value stands for a value that the client has not
@@ -63,7 +63,7 @@ func (l Ledger) Asking(req *request.Spec) Ledger {
 }
 
 // After returns the ledger once req has ended with the given result. The receiver is the ledger before req.
-func (l Ledger) After(req *request.Spec, a pool.Answer, err error) Ledger {
+func (l Ledger) After(req *request.Spec, a protocol.Answer, err error) Ledger {
 	switch {
 	case request.NoEffect(err):
 		return l
@@ -78,12 +78,12 @@ func (l Ledger) After(req *request.Spec, a pool.Answer, err error) Ledger {
 }
 
 // answered implements After for a request that the node has served.
-func (l Ledger) answered(req *request.Spec, a pool.Answer) Ledger {
+func (l Ledger) answered(req *request.Spec, a protocol.Answer) Ledger {
 	inOrder := l.key != looming && !a.Resent
 	queued := a.Place != 0 || a.Permits != nil
-	l.granted = a.State == pool.Yes && req.Op == pool.Acquire
+	l.granted = a.State == protocol.Yes && req.Op == protocol.Acquire
 	l.undone = false
-	l.taken = a.State == pool.Other
+	l.taken = a.State == protocol.Other
 	switch {
 	case !req.Joins():
 	case l.granted && queued && inOrder: // the node removes the entry when it grants the lock
@@ -102,7 +102,7 @@ func (l Ledger) answered(req *request.Spec, a pool.Answer) Ledger {
 }
 
 // Released returns the ledger once the node has answered a release, after which the given debt is left.
-func (l Ledger) Released(a pool.Answer, rest Debt) Ledger {
+func (l Ledger) Released(a protocol.Answer, rest Debt) Ledger {
 	l.granted = false
 	l.releasing = a.Resent || !rest.Paid()
 	return l

@@ -6,20 +6,21 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
 var (
 	unconfirmed = &Receipt{Err: pool.ErrNoAnswer}
-	deleted     = &Receipt{Answer: pool.Answer{State: pool.Yes}}
-	notFound    = &Receipt{Answer: pool.Answer{State: pool.Absent}}
-	stillQueued = &Receipt{Answer: pool.Answer{State: pool.Absent, Queued: true}}
+	deleted     = &Receipt{Answer: protocol.Answer{State: protocol.Yes}}
+	notFound    = &Receipt{Answer: protocol.Answer{State: protocol.Absent}}
+	stillQueued = &Receipt{Answer: protocol.Answer{State: protocol.Absent, Queued: true}}
 )
 
 func TestDebtAfterRepeatedRelease(t *testing.T) {
 	const timeout = 400 * time.Millisecond
 	q := &request.Spec{Limits: request.HardLimit(timeout)}
-	other := &Receipt{Answer: pool.Answer{State: pool.Other}}
+	other := &Receipt{Answer: protocol.Answer{State: protocol.Other}}
 	early := &Receipt{Answer: notFound.Answer, Early: true}
 	for name, test := range map[string]struct {
 		debt    Debt
@@ -42,7 +43,7 @@ func TestDebtAfterRepeatedRelease(t *testing.T) {
 }
 
 func TestOwed(t *testing.T) {
-	leave := request.Spec{Request: pool.Request{Again: true}, Limits: request.HardLimit(time.Second)}
+	leave := request.Spec{Request: protocol.Request{Again: true}, Limits: request.HardLimit(time.Second)}
 	stay, final, reused := leave, leave, leave
 	stay.Again, final.Final, reused.Reused = false, true, true
 	none, one, three := Debt{}, Debt{times: once}, Debt{times: thrice}
@@ -86,28 +87,28 @@ func TestOwed(t *testing.T) {
 }
 
 func TestLedgerAfterRequest(t *testing.T) {
-	set, wait := pool.Request{Op: pool.Acquire}, pool.Request{Op: pool.Acquire, Wait: true}
-	permit := pool.Request{Op: pool.Check, Permits: new(pool.PermitRequest)}
+	set, wait := protocol.Request{Op: protocol.Acquire}, protocol.Request{Op: protocol.Acquire, Wait: true}
+	permit := protocol.Request{Op: protocol.Check, Permits: new(protocol.PermitRequest)}
 	empty, queued := Ledger{key: absent}, Ledger{key: absent, entry: true}
-	yes, other := pool.Answer{State: pool.Yes, Place: pool.Joined}, pool.Answer{State: pool.Other}
+	yes, other := protocol.Answer{State: protocol.Yes, Place: protocol.Joined}, protocol.Answer{State: protocol.Other}
 	for name, test := range map[string]struct {
 		before  Ledger
-		request pool.Request
-		answer  pool.Answer
+		request protocol.Request
+		answer  protocol.Answer
 		err     error
 		want    Ledger
 	}{
 		"granted":            {empty, set, yes, nil, Ledger{key: present, granted: true}},
 		"refused":            {empty, set, other, nil, Ledger{key: absent, taken: true}},
-		"copy refused":       {empty, set, pool.Answer{State: pool.Other, Resent: true}, nil, Ledger{key: looming, taken: true}},
-		"not sent":           {queued, wait, pool.Answer{}, pool.NotSent(errors.New("refused")), queued},
-		"error reply":        {empty, set, pool.Answer{}, &pool.ServerError{Message: "ERR upstream"}, Ledger{key: present}},
-		"no answer":          {empty, wait, pool.Answer{}, pool.ErrNoAnswer, Ledger{key: looming, entry: true}},
-		"joined":             {empty, wait, pool.Answer{State: pool.Other, Place: 2}, nil, Ledger{key: absent, entry: true, taken: true}},
+		"copy refused":       {empty, set, protocol.Answer{State: protocol.Other, Resent: true}, nil, Ledger{key: looming, taken: true}},
+		"not sent":           {queued, wait, protocol.Answer{}, protocol.NotSent(errors.New("refused")), queued},
+		"error reply":        {empty, set, protocol.Answer{}, &pool.ServerError{Message: "ERR upstream"}, Ledger{key: present}},
+		"no answer":          {empty, wait, protocol.Answer{}, pool.ErrNoAnswer, Ledger{key: looming, entry: true}},
+		"joined":             {empty, wait, protocol.Answer{State: protocol.Other, Place: 2}, nil, Ledger{key: absent, entry: true, taken: true}},
 		"no queue":           {empty, wait, other, nil, Ledger{key: absent, taken: true}},
 		"handed over":        {queued, wait, yes, nil, Ledger{key: present, granted: true}},
 		"granted after loss": {Ledger{key: looming, entry: true}, wait, yes, nil, Ledger{key: looming, entry: true, granted: true}},
-		"waits for a permit": {empty, permit, pool.Answer{State: pool.Yes, Permits: new(pool.PermitAnswer)}, nil, queued},
+		"waits for a permit": {empty, permit, protocol.Answer{State: protocol.Yes, Permits: new(protocol.PermitAnswer)}, nil, queued},
 	} {
 		if got := test.before.After(&request.Spec{Request: test.request}, test.answer, test.err); got != test.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, test.want)

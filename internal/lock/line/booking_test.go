@@ -9,6 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -63,7 +64,7 @@ func (l *bookingLink) pass(messages ...string) {
 // bookings returns the numbers of the acquires that have booked.
 func (l *bookingLink) bookings() (numbers []uint64) {
 	for _, req := range l.Requests() {
-		if req.Op == pool.Acquire && req.BookedFor > 0 {
+		if req.Op == protocol.Acquire && req.BookedFor > 0 {
 			numbers = append(numbers, req.Booking)
 		}
 	}
@@ -229,7 +230,7 @@ func TestOnlyPlainLocksOnOneServerBook(t *testing.T) {
 				w.Free()
 				all.Wait()
 				for _, p := range processes {
-					books := slices.ContainsFunc(p.link.Requests(), func(req pool.Request) bool { return req.Booking != 0 })
+					books := slices.ContainsFunc(p.link.Requests(), func(req protocol.Request) bool { return req.Booking != 0 })
 					if books != test.books {
 						w.Errorf("a request has a booking: got %v, want %v", books, test.books)
 					}
@@ -249,7 +250,7 @@ func TestLongTurnsAreHandedOverByReservations(t *testing.T) {
 			if median := gaps[len(gaps)/2]; median != 2*handoffTrip {
 				w.Errorf("hold %v: got a gap of %v, want %v", hold, median, 2*handoffTrip)
 			}
-			grants := func(req pool.Request) bool { return req.Op == pool.Release && req.Booking != 0 && !req.Again }
+			grants := func(req protocol.Request) bool { return req.Op == protocol.Release && req.Booking != 0 && !req.Again }
 			if slices.ContainsFunc(processes[0].link.Requests(), grants) {
 				w.Errorf("hold %v: got a release with a booking, want none", hold)
 			}
@@ -306,7 +307,7 @@ func TestRequestAfterALongTurnCancelsTheBooking(t *testing.T) {
 		<-waiter.Done
 		requests, numbers := p.link.Requests(), p.link.bookings()
 		slices.Reverse(requests)
-		won := requests[slices.IndexFunc(requests, func(req pool.Request) bool { return req.Op == pool.Acquire })]
+		won := requests[slices.IndexFunc(requests, func(req protocol.Request) bool { return req.Op == protocol.Acquire })]
 		if len(numbers) == 0 || won.Booking == 0 || won.BookedFor != 0 {
 			w.Errorf("got the request %+v after the bookings %v, want one that only cancels", won, numbers)
 		}
@@ -409,7 +410,7 @@ func TestForgedGrantIsNoLock(t *testing.T) {
 		value := waitingValue(w)
 		for _, step := range []uint64{1, 2, 3} { // a counter would have the next number
 			numbers := p.link.bookings()
-			p.link.pass(pool.Handoff{Value: value}.Message(), pool.Handoff{Booking: numbers[0] + step, Value: value}.Message())
+			p.link.pass(protocol.Handoff{Value: value}.Message(), protocol.Handoff{Booking: numbers[0] + step, Value: value}.Message())
 			time.Sleep(2 * handoffTrip)
 		}
 		if waiter.Returned() {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // If the first process in the wait queue has crashed, the second acquires the lock at once.
@@ -56,7 +56,7 @@ func TestUnresponsiveProcessIsSkipped(t *testing.T) {
 			w.Must(held.Unlock(w.Context()))
 			<-all[1].Done
 			w.Must(all[1].Err)
-			if took := time.Since(start); took < pool.Reservation || took > time.Second+pool.Reservation {
+			if took := time.Since(start); took < protocol.Reservation || took > time.Second+protocol.Reservation {
 				w.Errorf("the next client acquired the lock after %v", took)
 			}
 			w.Shutdown(processes[0]) // the delayed acquire arrives now

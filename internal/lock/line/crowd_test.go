@@ -12,8 +12,8 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/lock/machine"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 )
 
 // traceID is the key of a context value that a smallPool reads.
@@ -21,7 +21,7 @@ type traceID struct{}
 
 // A smallPool is a client with ten connections. Its requests wait for a free one.
 type smallPool struct {
-	*pooltest.Faulty
+	*protocoltest.Faulty
 	inUse chan struct{}
 }
 
@@ -32,7 +32,7 @@ func newSmallPool(w *locktest.World, oneWay time.Duration) *smallPool {
 
 func (p *smallPool) Connections() int { return cap(p.inUse) }
 
-func (p *smallPool) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (p *smallPool) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	ctx.Value(traceID{})
 	p.inUse <- struct{}{}
 	defer func() { <-p.inUse }()
@@ -189,9 +189,9 @@ func (fromZero) N(time.Duration) time.Duration { return 0 }
 // Only the last permit is free. The call finds it, but no request makes the node look at all permits.
 func TestScanOfManyPermitsTakesSeveralRequests(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		many := redlatch.WithPermits(pool.MaxPermits)
-		for permit := range pool.MaxPermits - 1 {
-			_, err := w.Nodes[0].Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: pool.PermitKey(locktest.Name, permit), Value: "other", Expiry: time.Minute})
+		many := redlatch.WithPermits(protocol.MaxPermits)
+		for permit := range protocol.MaxPermits - 1 {
+			_, err := w.Nodes[0].Ask(w.Context(), protocol.Request{Op: protocol.Acquire, Name: protocol.PermitKey(locktest.Name, permit), Value: "other", Expiry: time.Minute})
 			w.Must(err)
 		}
 		m := w.NewMutex(many, locktest.OnMachine(fromZero{}))
@@ -210,7 +210,7 @@ func TestScanOfManyPermitsTakesSeveralRequests(t *testing.T) {
 // The script runs two commands for each free permit that it looks at, and the server does nothing else meanwhile.
 func TestFreePermitAmongManyCostsTheServerLittle(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		w.Must(w.Locker.Do(w.Context(), locktest.Name, func(context.Context) error { return nil }, redlatch.WithPermits(pool.MaxPermits)))
+		w.Must(w.Locker.Do(w.Context(), locktest.Name, func(context.Context) error { return nil }, redlatch.WithPermits(protocol.MaxPermits)))
 		looks := 0
 		for _, req := range w.Faulty[0].Requests() {
 			if req.Permits != nil {

@@ -9,14 +9,14 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 )
 
 // changingLocker returns a Locker for the only node of w. The given function can change each answer.
-func changingLocker(w *locktest.World, change func(pool.Request, *pool.Answer)) (*redlatch.Locker, *pooltest.Faulty) {
-	link := pooltest.Wrap(w.Nodes[0])
-	l := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func changingLocker(w *locktest.World, change func(protocol.Request, *protocol.Answer)) (*redlatch.Locker, *protocoltest.Faulty) {
+	link := protocoltest.Wrap(w.Nodes[0])
+	l := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 		a, err := link.Ask(ctx, req)
 		change(req, &a)
 		return a, err
@@ -25,7 +25,7 @@ func changingLocker(w *locktest.World, change func(pool.Request, *pool.Answer)) 
 }
 
 // resendJoin reports that the driver has sent the request to join the wait queue twice.
-func resendJoin(req pool.Request, a *pool.Answer) { a.Resent = req.Wait && !req.Again }
+func resendJoin(req protocol.Request, a *protocol.Answer) { a.Resent = req.Wait && !req.Again }
 
 // acquireAfterWait makes l wait for the lock and acquire it. The given function runs when the wait has begun.
 func acquireAfterWait(w *locktest.World, l *redlatch.Locker, waiting func()) *redlatch.Mutex {
@@ -48,7 +48,7 @@ func TestReleaseLeavesTheQueueAfterDisorder(t *testing.T) {
 			locktest.Run(t, 1, func(w *locktest.World) {
 				change := resendJoin
 				if fault == "none" || fault == "unanswered" {
-					change = func(pool.Request, *pool.Answer) {}
+					change = func(protocol.Request, *protocol.Answer) {}
 				}
 				l, link := changingLocker(w, change)
 				m := acquireAfterWait(w, l.With(locktest.Unrenewed), func() {
@@ -62,7 +62,7 @@ func TestReleaseLeavesTheQueueAfterDisorder(t *testing.T) {
 					w.Must(dropin.Of(m).Reacquire(w.Context(), redlatch.ErrLost))
 				}
 				w.Must(m.Unlock(w.Context()))
-				if release := link.Requests()[0]; release.Op != pool.Release || release.Again != (fault != "none") {
+				if release := link.Requests()[0]; release.Op != protocol.Release || release.Again != (fault != "none") {
 					w.Errorf("got the request %v with Again = %v", release.Op, release.Again)
 				}
 				w.Must(l.Close(w.Context()))
@@ -75,16 +75,16 @@ func TestReleaseLeavesTheQueueAfterDisorder(t *testing.T) {
 // repeat its release only because the node refuses the wait queue, as it does while a slot moves.
 func TestReleaseIsNotRepeatedForTheQueue(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		l, link := changingLocker(w, func(req pool.Request, a *pool.Answer) {
+		l, link := changingLocker(w, func(req protocol.Request, a *protocol.Answer) {
 			resendJoin(req, a)
-			a.Queued = req.Op == pool.Release && req.Again
+			a.Queued = req.Op == protocol.Release && req.Again
 		})
 		m := acquireAfterWait(w, l, func() {})
 		link.ClearRequests()
 		link.LoseReplies(1)
 		w.WantErr(m.Unlock(w.Context()), redlatch.ErrNotReleased)
 		time.Sleep(time.Minute)
-		isProbe := func(req pool.Request) bool { return req.Op == pool.Check }
+		isProbe := func(req protocol.Request) bool { return req.Op == protocol.Check }
 		if got := len(slices.DeleteFunc(link.Requests(), isProbe)); got != 4 {
 			w.Errorf("got %d releases, want the unanswered one and three for the resent request", got)
 		}
@@ -96,7 +96,7 @@ func TestReleaseIsNotRepeatedForTheQueue(t *testing.T) {
 func TestResentAcquireIsReleased(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Take(0)
-		l, link := changingLocker(w, func(_ pool.Request, a *pool.Answer) { a.Resent = true })
+		l, link := changingLocker(w, func(_ protocol.Request, a *protocol.Answer) { a.Resent = true })
 		w.WantErr(l.NewMutex(locktest.Name).TryLock(w.Context()), redlatch.ErrTaken)
 		w.Free()
 		w.Nodes[0].Ask(w.Context(), link.Requests()[0])

@@ -12,7 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // Lock fails with ErrTaken after the given number of tries.
@@ -35,7 +35,7 @@ func TestLockGivesUp(t *testing.T) {
 		// whenever its process has sent nothing for 0.7 s. The release removes the client from the queue.
 		for i := range w.Nodes {
 			got := w.TakeSent(i)
-			if n := len(got) - 1; n < 4 || n > 4+2+len(w.Nodes)+9 || !slices.Equal(got, append(slices.Repeat([]pool.Op{pool.Acquire}, n), pool.Release)) {
+			if n := len(got) - 1; n < 4 || n > 4+2+len(w.Nodes)+9 || !slices.Equal(got, append(slices.Repeat([]protocol.Op{protocol.Acquire}, n), protocol.Release)) {
 				w.Errorf("node %d received %v, want several acquires and one release", i, got)
 			}
 		}
@@ -67,7 +67,7 @@ func TestFirstTryDoesNotQueue(t *testing.T) {
 		w.Take(0)
 		w.NewMutex(redlatch.WithMaxWait(time.Second)).Lock(w.Context())
 		for i, req := range w.Faulty[0].Requests() {
-			if req.Op == pool.Acquire && req.Wait != (i > 0) {
+			if req.Op == protocol.Acquire && req.Wait != (i > 0) {
 				w.Errorf("request %d: got Wait = %v, want it for all but the first", i, req.Wait)
 			}
 		}

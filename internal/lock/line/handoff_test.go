@@ -9,9 +9,10 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // handoffTrip is the round trip in the tests of handoffs.
@@ -19,13 +20,13 @@ const handoffTrip = 2 * time.Millisecond
 
 // A remoteLink delays requests, answers and notifications.
 type remoteLink struct {
-	*pooltest.Faulty
+	*protocoltest.Faulty
 	releaseLag time.Duration // how much longer a release takes to reach the node
 }
 
-func (l *remoteLink) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (l *remoteLink) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	way := handoffTrip / 2
-	if req.Op == pool.Release {
+	if req.Op == protocol.Release {
 		way += l.releaseLag
 	}
 	time.Sleep(way)
@@ -111,14 +112,14 @@ func narrow(w *locktest.World, size int, free int64) *narrowLink {
 
 func (l *narrowLink) Connections() int { return l.size }
 
-func (l *narrowLink) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
-	if req.Op == pool.Release {
+func (l *narrowLink) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+	if req.Op == protocol.Release {
 		time.Sleep(l.releaseLag)
 	}
 	defer l.active.Add(-1)
 	if l.active.Add(1) > l.free {
 		l.refused.Add(1)
-		return pool.Answer{}, pool.NotSent(errors.New("redigo: connection pool exhausted"))
+		return protocol.Answer{}, protocol.NotSent(errors.New("redigo: connection pool exhausted"))
 	}
 	time.Sleep(handoffTrip / 2)
 	return l.Faulty.Ask(ctx, req) // the answer arrives before the notification

@@ -13,7 +13,7 @@ import (
 type notice struct {
 	nodes   quorum.Set
 	permit  int    // lease.NoPermit unless the notification is an offer
-	booking uint64 // the number of a [pool.Handoff], or 0
+	booking uint64 // the number of a [protocol.Handoff], or 0
 }
 
 // fromQuorum reports whether the notices come from a quorum of the nodes.

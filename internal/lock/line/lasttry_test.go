@@ -9,12 +9,13 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // takeAcquires returns how many acquires the Locker has sent to node i since the previous call.
 func takeAcquires(w *locktest.World, i int) int {
-	return len(slices.DeleteFunc(w.TakeSent(i), func(op pool.Op) bool { return op != pool.Acquire }))
+	return len(slices.DeleteFunc(w.TakeSent(i), func(op protocol.Op) bool { return op != protocol.Acquire }))
 }
 
 // On one node, last tries cannot split a vote, so each goroutine makes its own.

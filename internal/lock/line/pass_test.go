@@ -10,8 +10,9 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // passTrip is the round trip of a farLink.
@@ -21,11 +22,11 @@ var twoPermits = redlatch.WithPermits(2)
 
 // A farLink delays requests, answers and notifications, and lets a function change each request.
 type farLink struct {
-	*pooltest.Faulty
-	change func(*pool.Request)
+	*protocoltest.Faulty
+	change func(*protocol.Request)
 }
 
-func (l *farLink) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (l *farLink) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	if l.change != nil {
 		l.change(&req)
 	}
@@ -41,7 +42,7 @@ func (l *farLink) Listen(ctx context.Context, inbox string, up func(), handed fu
 }
 
 // moveFarAway replaces the Locker of w by one with two permits, and with farLinks. The functions belong to the first links.
-func moveFarAway(w *locktest.World, changes ...func(*pool.Request)) {
+func moveFarAway(w *locktest.World, changes ...func(*protocol.Request)) {
 	var pools []pool.Pool
 	for i, faulty := range w.Faulty {
 		link := &farLink{Faulty: faulty}
@@ -53,7 +54,7 @@ func moveFarAway(w *locktest.World, changes ...func(*pool.Request)) {
 	w.Locker = redlatch.New(pools...).With(twoPermits, redlatch.WithExpiry(time.Minute))
 }
 
-func ignorePass(req *pool.Request) { req.Pass = nil }
+func ignorePass(req *protocol.Request) { req.Pass = nil }
 
 // queueForPermits takes both permits, and lets so many calls wait. It returns the holders of the permits 0 and 1.
 func queueForPermits(w *locktest.World, calls int) (other, holder *redlatch.Mutex, waiters []*locktest.Waiter) {
@@ -117,7 +118,7 @@ func TestPassedPermitHasATokenAndAGuard(t *testing.T) {
 }
 
 func TestSeparateOfferCostsOneRoundTrip(t *testing.T) {
-	type changes = []func(*pool.Request)
+	type changes = []func(*protocol.Request)
 	for name, test := range map[string]struct {
 		nodes   int
 		changes changes
@@ -204,7 +205,7 @@ func TestPermitWithAKeptOfferReachesTheNextClient(t *testing.T) {
 	}{
 		"no release": {func(*locktest.World, *redlatch.Mutex) {}, time.Minute + 3*passTrip},
 		"lost permit": {func(w *locktest.World, holder *redlatch.Mutex) {
-			w.Nodes[0].Ask(w.Context(), pool.Request{Op: pool.Release, Name: pool.PermitKey(locktest.Name, 1), Value: holder.Value()})
+			w.Nodes[0].Ask(w.Context(), protocol.Request{Op: protocol.Release, Name: protocol.PermitKey(locktest.Name, 1), Value: holder.Value()})
 			w.WantErr(holder.Unlock(w.Context()), redlatch.ErrLost)
 		}, 2 * passTrip},
 		"pending release": {func(w *locktest.World, holder *redlatch.Mutex) {
@@ -278,7 +279,7 @@ func TestPermitSucceedsOnTheLastFreeConnection(t *testing.T) {
 // A proxy that ignores hash tags can run the release on a server that does not have the wait queue.
 func TestReleaseThatMissesTheKeptOfferIsFollowedByAnOffer(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		moveFarAway(w, func(req *pool.Request) {
+		moveFarAway(w, func(req *protocol.Request) {
 			if req.Pass != nil {
 				unknown := *req.Pass
 				unknown.Value = "unknown"
@@ -292,8 +293,8 @@ func TestReleaseThatMissesTheKeptOfferIsFollowedByAnOffer(t *testing.T) {
 // wantOffersOnFirstNode queues the clients on the first node alone, and checks that they have offers after the release of m.
 func wantOffersOnFirstNode(w *locktest.World, m *redlatch.Mutex, clients ...string) {
 	w.Helper()
-	join := func(client string) *pool.PermitAnswer {
-		a, err := w.Nodes[0].Ask(w.Context(), pool.Request{Op: pool.Check, Name: locktest.Name, Value: client, Permits: &pool.PermitRequest{Permits: 2}})
+	join := func(client string) *protocol.PermitAnswer {
+		a, err := w.Nodes[0].Ask(w.Context(), protocol.Request{Op: protocol.Check, Name: locktest.Name, Value: client, Permits: &protocol.PermitRequest{Permits: 2}})
 		w.Must(err)
 		return a.Permits
 	}
@@ -310,13 +311,13 @@ func wantOffersOnFirstNode(w *locktest.World, m *redlatch.Mutex, clients ...stri
 
 func TestReleaseThatOvertakesTheDropPassesBothPermitsOn(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
-		moveFarAway(w, func(req *pool.Request) {
+		moveFarAway(w, func(req *protocol.Request) {
 			switch {
 			case req.Permits == nil:
 			case req.Permits.Leave:
 				time.Sleep(passTrip / 4)
 			default: // the other nodes offer permit 0
-				req.Permits = &pool.PermitRequest{Permits: 2, First: 1, Count: 1}
+				req.Permits = &protocol.PermitRequest{Permits: 2, First: 1, Count: 1}
 				time.Sleep(passTrip / 4)
 			}
 		})
@@ -328,11 +329,11 @@ func TestNodeThatHasRefusedThePermitOffersItToo(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		moveFarAway(w)
 		for permit := range 2 {
-			w.Nodes[0].Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: pool.PermitKey(locktest.Name, permit), Value: "another", Expiry: time.Hour})
+			w.Nodes[0].Ask(w.Context(), protocol.Request{Op: protocol.Acquire, Name: protocol.PermitKey(locktest.Name, permit), Value: "another", Expiry: time.Hour})
 		}
 		m := w.Lock()
 		time.Sleep(2 * passTrip)
-		w.Nodes[0].Ask(w.Context(), pool.Request{Op: pool.Release, Name: pool.PermitKey(locktest.Name, m.Permit()), Value: "another"})
+		w.Nodes[0].Ask(w.Context(), protocol.Request{Op: protocol.Release, Name: protocol.PermitKey(locktest.Name, m.Permit()), Value: "another"})
 		wantOffersOnFirstNode(w, m, "a")
 	})
 }
@@ -340,7 +341,7 @@ func TestNodeThatHasRefusedThePermitOffersItToo(t *testing.T) {
 // Unlike package memory, the script needs the inbox to find the offer of a client that has listened.
 func TestReleaseOfAPermitNamesTheInbox(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		moveFarAway(w, func(req *pool.Request) {
+		moveFarAway(w, func(req *protocol.Request) {
 			if req.Inbox == "" {
 				ignorePass(req)
 			}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/node"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -63,7 +63,7 @@ func (p *permits) prepare(ctx context.Context) {
 }
 
 // scan lets the nodes look at all permits, from r.First on, until they make an offer or fail.
-func (p *permits) scan(ctx context.Context, r pool.PermitRequest) {
+func (p *permits) scan(ctx context.Context, r protocol.PermitRequest) {
 	p.scanned, p.free = time.Now(), 0
 	for left := p.rules.Permits; left > 0; left -= r.Count {
 		r.Count = min(left, scanWindow)
@@ -76,7 +76,7 @@ func (p *permits) scan(ctx context.Context, r pool.PermitRequest) {
 }
 
 // send sends one request to the wait queues, and adds the answers to the view.
-func (p *permits) send(ctx context.Context, r pool.PermitRequest) {
+func (p *permits) send(ctx context.Context, r protocol.PermitRequest) {
 	entry := lease.Entry{Waited: p.membership.countedWait(), Listens: p.inbox.listens()}
 	useful := node.UsualQuorumTimeout
 	if p.last.Errs != nil && p.last.Unreachable() { // the call has used up its quorum timeout
@@ -116,7 +116,7 @@ func (p *permits) send(ctx context.Context, r pool.PermitRequest) {
 }
 
 // distribute passes the offers of a node to the goroutines that they are for.
-func (p *permits) distribute(node quorum.Set, offers []pool.Offer) {
+func (p *permits) distribute(node quorum.Set, offers []protocol.Offer) {
 	for _, o := range offers {
 		if o.Value == p.ticket.Value() {
 			p.offers = append(p.offers, notice{nodes: node, permit: o.Permit})

@@ -3,7 +3,7 @@ package line
 import (
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // This file decides when a goroutine that waits for a permit asks the nodes, and at which permits they look.
@@ -153,8 +153,8 @@ func (p *permits) scanIsDue() bool {
 }
 
 // request returns the next request to the wait queues, and counts a failed try.
-func (p *permits) request() pool.PermitRequest {
-	r := pool.PermitRequest{Permits: p.rules.Permits, Count: min(window, p.rules.Permits), Decline: len(p.tried) > 0}
+func (p *permits) request() protocol.PermitRequest {
+	r := protocol.PermitRequest{Permits: p.rules.Permits, Count: min(window, p.rules.Permits), Decline: len(p.tried) > 0}
 	r.Collect = p.membership.first() && !p.view.notified() && p.view.known()
 	if r.Decline {
 		p.failures++

@@ -9,12 +9,13 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // withoutQueues returns a pool that works like p, but does not support wait queues.
 func withoutQueues(p pool.Pool) pool.Pool {
-	return locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	return locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 		req.Wait, req.Again, req.HandOver, req.Next, req.Explain = false, false, false, "", req.Explain || req.Wait
 		return p.Ask(ctx, req)
 	})
@@ -22,7 +23,7 @@ func withoutQueues(p pool.Pool) pool.Pool {
 
 // withoutNotifications returns a pool that works like p, but sends no notifications.
 func withoutNotifications(p pool.Pool) pool.Pool {
-	return locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) { return p.Ask(ctx, req) })
+	return locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) { return p.Ask(ctx, req) })
 }
 
 // A client that receives no notifications keeps its place in the wait queues, and polls. It therefore acquires the lock
@@ -51,7 +52,7 @@ func TestHandoffWithoutNotifications(t *testing.T) {
 		make  func(w *locktest.World, p *locktest.Process)
 	}{
 		{"broken subscription", 26 * time.Millisecond, refused(locktest.ErrDown)},
-		{"refused subscription", 26 * time.Millisecond, refused(pool.ErrNoNotifications)},
+		{"refused subscription", 26 * time.Millisecond, refused(protocol.ErrNoNotifications)},
 		{"lost notifications", 250 * time.Millisecond, func(w *locktest.World, p *locktest.Process) {
 			for _, link := range p.Links {
 				link.DropNotifications(true)
@@ -91,8 +92,8 @@ func TestHandoffWithNotificationsOfAMinority(t *testing.T) {
 		held := w.Lock()
 		p := w.NewProcess()
 		p.Links[0].DropNotifications(true)
-		p.Links[1].FailListen(pool.ErrNoNotifications)
-		p.Links[2].FailListen(pool.ErrNoNotifications)
+		p.Links[1].FailListen(protocol.ErrNoNotifications)
+		p.Links[2].FailListen(protocol.ErrNoNotifications)
 		g := w.StartLock(p.NewMutex(locktest.Name, locktest.SteadyDelays))
 		time.Sleep(7*locktest.SteadyDelay + 10*time.Microsecond) // until just after a retry
 		start := time.Now()
@@ -132,7 +133,7 @@ func TestPolling(t *testing.T) {
 		for i := range all {
 			var pools []pool.Pool
 			for k, node := range w.Nodes {
-				pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+				pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 					mu.Lock()
 					defer mu.Unlock()
 					if k == 0 {

@@ -14,7 +14,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/lock/machine"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
@@ -253,10 +253,10 @@ func TestQueuedGoroutineReleasesItsVotes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &locktest.World{T: t, Nodes: []*memory.Node{memory.New(), memory.New()}}
 		var asked atomic.Int32
-		w.Locker = redlatch.New(locktest.PoolFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+		w.Locker = redlatch.New(locktest.PoolFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 			time.Sleep(time.Millisecond)
 			return w.Nodes[0].Ask(ctx, req)
-		}), locktest.PoolFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+		}), locktest.PoolFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 			switch asked.Add(1) {
 			case 1:
 				time.Sleep(10 * time.Millisecond)

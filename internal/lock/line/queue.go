@@ -10,8 +10,8 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/scope"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // A processQueue contains the goroutines that wait for locks of one Locker, with a [lockQueue] for each lock.
@@ -128,10 +128,10 @@ func (q *processQueue) seatingOf(m *member) seating {
 // the writer that a reader waits for takes its place.
 func holderOf(t *round.Tally) string {
 	for _, a := range t.Answers {
-		if a.Owner == pool.ReadersMarker {
+		if a.Owner == protocol.ReadersMarker {
 			return cmp.Or(a.Next, a.Owner)
 		}
-		if a.State == pool.Other && a.Owner != "" { // a grant names the client's own reservation
+		if a.State == protocol.Other && a.Owner != "" { // a grant names the client's own reservation
 			return a.Owner
 		}
 	}
@@ -145,7 +145,7 @@ func (q *processQueue) recordValues(m *member, values ...string) {
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	m.behindReaders = slices.Contains(values, pool.ReadersMarker)
+	m.behindReaders = slices.Contains(values, protocol.ReadersMarker)
 	for _, value := range values {
 		q.remember(m.queue, value)
 	}

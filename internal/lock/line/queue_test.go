@@ -8,8 +8,8 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 )
 
 // queueProcesses makes n new processes wait for the lock, one after the other. It returns when each process has learned
@@ -186,10 +186,10 @@ func TestWaitWithASlowNode(t *testing.T) {
 }
 
 // acquiredValues returns how many values the recorded acquires of a link have.
-func acquiredValues(link *pooltest.Faulty) int {
+func acquiredValues(link *protocoltest.Faulty) int {
 	values := make(map[string]bool)
 	for _, req := range link.Requests() {
-		if req.Op == pool.Acquire {
+		if req.Op == protocol.Acquire {
 			values[req.Value] = true
 		}
 	}
@@ -226,7 +226,7 @@ func TestLockWhenOneOfTwoExpires(t *testing.T) {
 	const left = 1111 * time.Millisecond // no other request is due at that time
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Take(1, 2)
-		w.Nodes[1].Ask(context.Background(), pool.Request{Op: pool.Extend, Name: locktest.Name, Value: "another", Expiry: left})
+		w.Nodes[1].Ask(context.Background(), protocol.Request{Op: protocol.Extend, Name: locktest.Name, Value: "another", Expiry: left})
 		w.WantDuration(left+time.Millisecond, func() { w.Must(w.NewMutex(locktest.SteadyDelays).Lock(w.Context())) })
 	})
 }
@@ -313,7 +313,7 @@ func TestNextClientIsReportedBySeveralNodes(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		w.Take(w.All()...)
 		w.WantErr(w.NewMutex(redlatch.WithMaxWait(time.Second)).Lock(w.Context()), redlatch.ErrTaken)
-		asked := slices.ContainsFunc(w.Faulty[0].Requests(), func(req pool.Request) bool { return req.ReportNext })
+		asked := slices.ContainsFunc(w.Faulty[0].Requests(), func(req protocol.Request) bool { return req.ReportNext })
 		if asked != (len(w.Nodes) > 1) {
 			w.Errorf("the client has asked for the next client in the queue: %v", asked)
 		}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/round"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // queued is the kind of a goroutine that waits for a plain lock in the wait queues of the nodes, as a writer or as a reader.
@@ -180,12 +180,12 @@ func (q *queued) entry() lease.Entry {
 		Listens:     !q.redsync.besidePoller() && !q.line.starved(), // applies only to the nodes that have a subscription
 		JumpsQueue:  q.view.place > 1 && q.view.soon.IsZero() && !q.inbox.hasQuorum(),
 		ExpectsFree: q.membership.wasFree() && !q.view.known(),
-		Patient:     q.tries.outlasts(pool.Reservation + pollSlack),
+		Patient:     q.tries.outlasts(protocol.Reservation + pollSlack),
 	}
 	if !q.inbox.hasNotices() { // a notification usually means a new turn
 		e.Turn = q.heldFor(time.Now())
 	}
-	if e.Waited >= pool.Overdue && !q.rules.CustomDelays {
+	if e.Waited >= protocol.Overdue && !q.rules.CustomDelays {
 		e.PollsWithin = q.pollDelay(time.Now()) + 2*q.last.Elapsed + pollSlack
 	}
 	return e

@@ -6,7 +6,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/owner"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // Clients of redsync only poll. If other clients always hand a busy lock to the next client in the wait queue, clients
@@ -89,7 +89,7 @@ func (c compat) meetsGap(delay time.Duration) bool {
 // library for such a client, because programs can generate the values of redsync themselves.
 func (c compat) recordPoller(t *round.Tally) {
 	for _, a := range t.Answers {
-		if a.Owner == pool.ReadersMarker {
+		if a.Owner == protocol.ReadersMarker {
 			continue
 		}
 		if owner.IsRedsync(a.Owner) || (c.rules.YieldsToPollers && a.Owner != "" && !owner.IsOurs(a.Owner)) {

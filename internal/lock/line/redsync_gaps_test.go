@@ -10,6 +10,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -133,7 +134,7 @@ func TestCallPollsBehindRedsync(t *testing.T) {
 		old := w.Lock(polling)
 		g := w.StartLock(w.NewProcess().NewMutex(locktest.Name, locktest.LongExpiry...))
 		time.Sleep(100 * time.Millisecond)
-		if _, err := w.Nodes[0].Ask(w.Context(), pool.Request{Op: pool.Release, Name: locktest.Name, Value: old.Value()}); err != nil {
+		if _, err := w.Nodes[0].Ask(w.Context(), protocol.Request{Op: protocol.Release, Name: locktest.Name, Value: old.Value()}); err != nil {
 			w.Fatal(err)
 		}
 		time.Sleep(10 * time.Millisecond)
@@ -275,7 +276,7 @@ func TestNoPauseBeforeAFreeLock(t *testing.T) {
 }
 
 func TestPollsKeepTheUsersDelays(t *testing.T) {
-	for _, reason := range []error{pool.ErrNoNotifications, locktest.ErrDown} {
+	for _, reason := range []error{protocol.ErrNoNotifications, locktest.ErrDown} {
 		locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 			const tries, delay = 10, 500 * time.Millisecond
 			w.Take(w.All()...)

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/round"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A release is silent if it notifies no client. Some programs release their locks that way: they delete the key, or pass
@@ -46,7 +46,7 @@ func (c compat) recordRelease(before *view, notices []notice, t *round.Tally, va
 // foundReservation reports whether a request has found its own value on any node. The inbox cannot show a
 // handoff, because a request can overtake the notification.
 func foundReservation(t *round.Tally, value string) bool {
-	return slices.ContainsFunc(t.Answers, func(a pool.Answer) bool { return a.Owner == value })
+	return slices.ContainsFunc(t.Answers, func(a protocol.Answer) bool { return a.Owner == value })
 }
 
 // expectsHandoff reports whether a silent release is the likely reason that a client that listens has found the lock free.

@@ -9,13 +9,14 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // deleteKey releases the lock on all nodes without a notification.
 func deleteKey(w *locktest.World, value string) {
 	for _, node := range w.Nodes {
-		_, err := node.Ask(w.Context(), pool.Request{Op: pool.Release, Name: locktest.Name, Value: value})
+		_, err := node.Ask(w.Context(), protocol.Request{Op: protocol.Release, Name: locktest.Name, Value: value})
 		w.Must(err)
 	}
 }
@@ -129,7 +130,7 @@ func TestSilentReleasesOnASlowServer(t *testing.T) {
 			holder := holdElsewhere(w)
 			g := w.StartLock(w.NewMutex(locktest.DropIn))
 			time.Sleep(silentHold)
-			delayAll(w, pool.Reservation+silentHold, 0)
+			delayAll(w, protocol.Reservation+silentHold, 0)
 			deleteKey(w, holder.Value())
 			<-g.Done
 			delayAll(w, 0, 0)
@@ -146,7 +147,7 @@ func leaveWinnerInQueue(w *locktest.World, lost int) {
 	winner := w.StartLock(w.NewProcess().NewMutex(locktest.Name, locktest.DropIn))
 	for i, node := range w.Nodes {
 		if i != lost {
-			_, err := node.Ask(w.Context(), pool.Request{Op: pool.Release, Name: locktest.Name, Value: holder.Value()})
+			_, err := node.Ask(w.Context(), protocol.Request{Op: protocol.Release, Name: locktest.Name, Value: holder.Value()})
 			w.Must(err)
 		}
 	}
@@ -231,8 +232,8 @@ func TestHandoffWithALateNotificationIsNotSilent(t *testing.T) {
 	wantNoSuspicion(t, []int{1, 3}, func(w *locktest.World) {
 		holder := holdElsewhere(w)
 		g := w.StartLock(w.NewMutex(locktest.WithRetryDelay(time.Second)))
-		time.Sleep(pool.Reservation)
-		delayAll(w, 0, pool.Reservation+silentHold)
+		time.Sleep(protocol.Reservation)
+		delayAll(w, 0, protocol.Reservation+silentHold)
 		w.Must(holder.Unlock(w.Context()))
 		synctest.Wait()
 		delayAll(w, 0, 0)
@@ -280,10 +281,10 @@ func TestExpiryAfterAnExtensionIsNotSilent(t *testing.T) {
 // A withoutTTL is a node whose user may not run PTTL.
 type withoutTTL struct {
 	pool.Pool
-	pool.Listener
+	protocol.Listener
 }
 
-func (p withoutTTL) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (p withoutTTL) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	a, err := p.Pool.Ask(ctx, req)
 	a.TTL = 0
 	return a, err

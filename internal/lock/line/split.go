@@ -9,7 +9,7 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/owner"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -170,5 +170,5 @@ func standingOf(t *round.Tally, ns *round.Nodes, value string, mine quorum.Set) 
 
 // reads reports whether the value of a key belongs to one or more readers.
 func reads(value string) bool {
-	return value == pool.ReadersMarker || strings.HasSuffix(value, pool.ReaderSuffix)
+	return value == protocol.ReadersMarker || strings.HasSuffix(value, protocol.ReaderSuffix)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -126,7 +127,7 @@ func TestSplitVoteGoesToTheClientWithMostNodes(t *testing.T) {
 func hasReleased(p *locktest.Process) bool {
 	for _, link := range p.Links {
 		for _, req := range link.Requests() {
-			if req.Op == pool.Release {
+			if req.Op == protocol.Release {
 				return true
 			}
 		}
@@ -202,14 +203,14 @@ func TestLeadingClientReleasesItsVotesInTheEnd(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.FindQueues(&locktest.Process{Locker: w.Locker})
 		for i, value := range []string{"~a", "~b"} { // greater than every generated value
-			w.Nodes[i+1].Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: value, Expiry: time.Hour})
+			w.Nodes[i+1].Ask(context.Background(), protocol.Request{Op: protocol.Acquire, Name: locktest.Name, Value: value, Expiry: time.Hour})
 			w.Faulty[i+1].Delay(0, time.Millisecond) // so that the free node answers first
 		}
 		w.TakeSent(0)
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		w.WantErr(w.NewMutex(locktest.LongExpiry...).Lock(ctx), redlatch.ErrTaken)
-		if got := slices.Index(w.TakeSent(0), pool.Release); got != 9 {
+		if got := slices.Index(w.TakeSent(0), protocol.Release); got != 9 {
 			w.Errorf("the client has released its vote after %d requests, want 9", got)
 		}
 	})
@@ -233,7 +234,7 @@ func TestLateVoteIsReleased(t *testing.T) {
 			time.Sleep(2 * time.Second)
 			values := acquiredValues(w.Faulty[0])
 			sent := w.TakeSent(0)
-			if n := len(slices.DeleteFunc(slices.Clone(sent), func(op pool.Op) bool { return op != pool.Release })); n < 3 {
+			if n := len(slices.DeleteFunc(slices.Clone(sent), func(op protocol.Op) bool { return op != protocol.Release })); n < 3 {
 				w.Errorf("%v: the client has released its vote %d times in 2 s, want at least 3", test.delay, n)
 			}
 			if test.inTime && (len(slices.Compact(slices.Clone(sent))) != len(sent) || values > 1) {
@@ -261,7 +262,7 @@ func (f *distantNode) delay() time.Duration {
 	return f.least + time.Duration(f.random.Int64N(int64(f.least)))
 }
 
-func (f *distantNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (f *distantNode) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	f.mu.Lock()
 	f.asked++
 	f.mu.Unlock()
@@ -355,7 +356,7 @@ func TestContentionOnManyNodes(t *testing.T) {
 // node uses the same inbox, a release cannot name one next client to both nodes, and the votes split.
 func TestEarlierSubscriptionDoesNotSlowContention(t *testing.T) {
 	waitOnFirstNode := func(t *testing.T, pools []pool.Pool) {
-		pools[0].Ask(t.Context(), pool.Request{Op: pool.Acquire, Name: "other", Value: "holder", Expiry: time.Hour})
+		pools[0].Ask(t.Context(), protocol.Request{Op: protocol.Acquire, Name: "other", Value: "holder", Expiry: time.Hour})
 		old := redlatch.New(pools[0])
 		t.Cleanup(func() {
 			time.Sleep(time.Second) // until the cancelled call has left the queue

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/redlatch/redlatch/internal/lock/round"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -36,7 +36,7 @@ func TestStanding(t *testing.T) {
 		{"the standing is unknown if a node does not report the value of its client", "mx*", unknown},
 	} {
 		var mine quorum.Set
-		tally := &round.Tally{Answers: make([]pool.Answer, len(test.nodes))}
+		tally := &round.Tally{Answers: make([]protocol.Answer, len(test.nodes))}
 		for i, owner := range test.nodes {
 			switch owner {
 			case '?':
@@ -74,7 +74,7 @@ func TestStandingDoesNotDependOnNames(t *testing.T) {
 		{"web-1" + high, "web-2" + low, behind},
 		{"web-2" + high, "web-1" + low, behind},
 	} {
-		tally := &round.Tally{Answers: []pool.Answer{{}, {Owner: test.other}, {Owner: "web-3" + high}}, Other: quorum.Set(0).With(1).With(2)}
+		tally := &round.Tally{Answers: []protocol.Answer{{}, {Owner: test.other}, {Owner: "web-3" + high}}, Other: quorum.Set(0).With(1).With(2)}
 		for i := range tally.Answers {
 			tally.Votes.Cast(i, i == 0)
 		}

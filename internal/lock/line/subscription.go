@@ -11,7 +11,7 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/request"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -70,7 +70,7 @@ type notifiable interface {
 type recipient struct {
 	waiter  notifiable
 	nodes   quorum.Set
-	booking uint64 // the number of the latest [pool.Handoff]
+	booking uint64 // the number of the latest [protocol.Handoff]
 }
 
 const (
@@ -122,11 +122,11 @@ func (c *subscriber) recent() rest {
 
 // subscribe begins a subscription. Its commands carry the values of ctx, in case the client's hooks require them. The
 // caller holds mu.
-func (c *subscriber) subscribe(ctx context.Context, l pool.Listener, inbox string) {
+func (c *subscriber) subscribe(ctx context.Context, l protocol.Listener, inbox string) {
 	previous := c.recent()
 	s := &subscription{client: c, waiters: make(map[string]recipient), backoff: previous.backoff, done: make(chan struct{})}
 	s.inbox.Name = cmp.Or(previous.inbox, inbox)
-	ctx, s.stop = context.WithCancel(keepopen.With(pool.WithoutTestMessage(context.WithoutCancel(ctx)), s.keepOpen))
+	ctx, s.stop = context.WithCancel(keepopen.With(protocol.WithoutTestMessage(context.WithoutCancel(ctx)), s.keepOpen))
 	c.current, c.rest = s, rest{}
 	go s.listen(ctx, l, previous.backoff.next)
 }
@@ -208,7 +208,7 @@ func (s *subscription) end() {
 }
 
 // listen receives notifications from the given time until ctx ends.
-func (s *subscription) listen(ctx context.Context, l pool.Listener, next time.Time) {
+func (s *subscription) listen(ctx context.Context, l protocol.Listener, next time.Time) {
 	defer close(s.done)
 	for {
 		if wait := time.Until(next); wait > 0 && !pause(ctx, nil, wait) {
@@ -242,7 +242,7 @@ func (s *subscription) backOff(err error, wasStable bool) time.Time {
 	if delay == 0 || wasStable {
 		delay = minRetry
 	}
-	refused := errors.Is(err, pool.ErrNoNotifications)
+	refused := errors.Is(err, protocol.ErrNoNotifications)
 	if refused {
 		longest = refusedRetry
 		if request.Refused(err) {
@@ -286,17 +286,17 @@ func (s *subscription) dispatch(message string) {
 	defer s.client.mu.Unlock()
 	if r, ok := s.waiters[message]; ok {
 		r.waiter.notify(notice{nodes: r.nodes, permit: lease.NoPermit})
-	} else if offer, ok := pool.ParseOffer(message); ok && s.waiters[offer.Value].waiter != nil {
+	} else if offer, ok := protocol.ParseOffer(message); ok && s.waiters[offer.Value].waiter != nil {
 		r = s.waiters[offer.Value]
 		r.waiter.notify(notice{nodes: r.nodes, permit: offer.Permit})
 	} else {
-		s.dispatchHandoff(pool.ParseHandoff(message))
+		s.dispatchHandoff(protocol.ParseHandoff(message))
 	}
 }
 
 // dispatchHandoff passes h to its waiter, but only once. A Redis Cluster delivers a copy through each master. Each copy would
 // cause a new request, which outdates the booking of the previous one. The caller holds mu.
-func (s *subscription) dispatchHandoff(h pool.Handoff) {
+func (s *subscription) dispatchHandoff(h protocol.Handoff) {
 	r, waits := s.waiters[h.Value]
 	if !waits || r.booking == h.Booking {
 		return

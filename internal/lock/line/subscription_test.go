@@ -14,6 +14,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/driver/keepopen"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -26,14 +27,14 @@ type listener struct {
 	closed     atomic.Bool   // the client is closed, which does not break its subscriptions
 
 	mu    sync.Mutex
-	now   int            // how many subscriptions there are; guarded by mu
-	begun int            // how many subscriptions there have been in total; guarded by mu
-	err   error          // the error of new subscriptions; nil if they succeed; guarded by mu
-	end   []func()       // functions that end the subscriptions; guarded by mu
-	asked []pool.Request // guarded by mu
+	now   int                // how many subscriptions there are; guarded by mu
+	begun int                // how many subscriptions there have been in total; guarded by mu
+	err   error              // the error of new subscriptions; nil if they succeed; guarded by mu
+	end   []func()           // functions that end the subscriptions; guarded by mu
+	asked []protocol.Request // guarded by mu
 }
 
-func (l *listener) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (l *listener) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	l.mu.Lock()
 	l.asked = append(l.asked, req)
 	node := l.Node
@@ -88,7 +89,7 @@ func (l *listener) want(t *testing.T, now, begun int) {
 }
 
 // takeSent returns the requests since the last call.
-func (l *listener) takeSent() []pool.Request {
+func (l *listener) takeSent() []protocol.Request {
 	synctest.Wait()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -188,7 +189,7 @@ func TestSubscriptionOutlastsTheLastWait(t *testing.T) {
 func TestSubscriptionToAnOldMaster(t *testing.T) {
 	runListeners(t, 1, func(w *locktest.World, first []*listener) {
 		before, after := w.Nodes[0], memory.New()
-		holder := pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: "holder", Expiry: time.Hour}
+		holder := protocol.Request{Op: protocol.Acquire, Name: locktest.Name, Value: "holder", Expiry: time.Hour}
 		for _, node := range []*memory.Node{before, after} {
 			if _, err := node.Ask(w.Context(), holder); err != nil {
 				t.Fatal(err)
@@ -215,7 +216,7 @@ func TestSubscriptionToAnOldMaster(t *testing.T) {
 		for _, l := range listeners {
 			l.want(t, 1, 2)
 		}
-		holder.Op, holder.HandOver = pool.Release, true
+		holder.Op, holder.HandOver = protocol.Release, true
 		if _, err := after.Ask(w.Context(), holder); err != nil {
 			t.Fatal(err)
 		}
@@ -233,7 +234,7 @@ func TestLostSubscriptionCountsAtOnce(t *testing.T) {
 	runListeners(t, 1, func(w *locktest.World, listeners []*listener) {
 		l, after := listeners[0], memory.New()
 		l.endDelay = time.Second
-		if _, err := after.Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: "holder", Expiry: time.Hour}); err != nil {
+		if _, err := after.Ask(w.Context(), protocol.Request{Op: protocol.Acquire, Name: locktest.Name, Value: "holder", Expiry: time.Hour}); err != nil {
 			t.Fatal(err)
 		}
 		w.Take(0)
@@ -265,7 +266,7 @@ func TestReleasesAreNotRepeatedAfterAFailover(t *testing.T) {
 		runListeners(t, 1, func(w *locktest.World, listeners []*listener) {
 			l, after := listeners[0], memory.New()
 			set := func(name, value string) {
-				if _, err := after.Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: name, Value: value, Expiry: time.Hour}); err != nil {
+				if _, err := after.Ask(w.Context(), protocol.Request{Op: protocol.Acquire, Name: name, Value: value, Expiry: time.Hour}); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -369,7 +370,7 @@ func TestBrokenSubscriptionIsRenewed(t *testing.T) {
 		if n := begun(); n < 9 || n > 12 { // after 50 ms, 100 ms, … 5 s, 5 s
 			t.Errorf("%d subscriptions were tried in 20 s, want 9 to 12", n)
 		}
-		l.endAll(pool.ErrNoNotifications)
+		l.endAll(protocol.ErrNoNotifications)
 		time.Sleep(10 * time.Minute)
 		before := begun()
 		time.Sleep(10 * time.Minute)
@@ -379,7 +380,7 @@ func TestBrokenSubscriptionIsRenewed(t *testing.T) {
 		l.endAll(nil)
 		time.Sleep(time.Minute)
 		before = begun()
-		l.endAll(errors.Join(pool.ErrNoNotifications, &pool.ServerError{Message: "NOPERM no permissions"}))
+		l.endAll(errors.Join(protocol.ErrNoNotifications, &pool.ServerError{Message: "NOPERM no permissions"}))
 		time.Sleep(59 * time.Second)
 		l.want(t, 0, before+1) // one try, after 50 ms, because the last subscription had worked
 		l.endAll(nil)

@@ -10,12 +10,13 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-var errNoChannels = errors.Join(pool.ErrNoNotifications, &pool.ServerError{Message: "NOPERM no permissions"})
+var errNoChannels = errors.Join(protocol.ErrNoNotifications, &pool.ServerError{Message: "NOPERM no permissions"})
 
 // contendOnce lets two Lockers contend for a lock, and does not close them. If a goroutine is still blocked when the test
 // function returns, synctest panics.
@@ -35,10 +36,10 @@ func contendOnce(t *testing.T, pools ...pool.Pool) {
 func TestWaitingInMemoryLeavesNoGoroutine(t *testing.T) {
 	for name, newPool := range map[string]func() pool.Pool{
 		"plain":   func() pool.Pool { return memory.New() },
-		"faulty":  func() pool.Pool { return pooltest.Wrap(memory.New()) },
-		"wrapped": func() pool.Pool { return &struct{ pool.Listener }{memory.New()} },
+		"faulty":  func() pool.Pool { return protocoltest.Wrap(memory.New()) },
+		"wrapped": func() pool.Pool { return &struct{ protocol.Listener }{memory.New()} },
 		"refused": func() pool.Pool {
-			f := pooltest.Wrap(memory.New())
+			f := protocoltest.Wrap(memory.New())
 			f.FailListen(errNoChannels)
 			return f
 		},

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/redlatch/redlatch/internal/lock/round"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -38,7 +38,7 @@ func (s *subscriptions) add(ctx context.Context, w notifiable, value string) {
 	if s.uses == nil {
 		s.uses = make([]use, len(s.nodes.All))
 		for i, n := range s.nodes.All {
-			if _, ok := n.Pool.(pool.Listener); ok {
+			if _, ok := n.Pool.(protocol.Listener); ok {
 				s.uses[i].client = &s.clients[i].subscriber
 			}
 		}
@@ -58,7 +58,7 @@ func (s *subscriptions) add(ctx context.Context, w notifiable, value string) {
 		u.client.mu.Lock()
 		if u.client.current == nil {
 			inbox = cmp.Or(inbox, "redlatch-"+rand.Text())
-			u.client.subscribe(ctx, n.Pool.(pool.Listener), inbox)
+			u.client.subscribe(ctx, n.Pool.(protocol.Listener), inbox)
 		}
 		if u.joined != u.client.current {
 			u.joined = u.client.current

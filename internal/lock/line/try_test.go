@@ -12,6 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -96,7 +97,7 @@ func TestTryOfALockThatIsHeld(t *testing.T) {
 			w.Errorf("the owner is %+v, want %s", node, owner)
 		}
 		for i := range w.Nodes {
-			if got := w.TakeSent(i); !slices.Equal(got, []pool.Op{pool.Acquire}) {
+			if got := w.TakeSent(i); !slices.Equal(got, []protocol.Op{protocol.Acquire}) {
 				w.Errorf("node %d received %v, want one acquire", i, got)
 			}
 		}
@@ -111,7 +112,7 @@ func TestTryWithoutAQuorum(t *testing.T) {
 		}
 		w.WantErr(w.NewMutex().TryLock(w.Context()), redlatch.ErrNoQuorum, locktest.ErrDown)
 		for i := range w.Nodes {
-			if got := w.TakeSent(i); len(got) > 2 || slices.Index(got[1:], pool.Acquire) >= 0 {
+			if got := w.TakeSent(i); len(got) > 2 || slices.Index(got[1:], protocol.Acquire) >= 0 {
 				w.Errorf("node %d received %v, want one acquire", i, got)
 			}
 		}
@@ -124,7 +125,7 @@ func TestTryWithoutAQuorum(t *testing.T) {
 func splitTry(ctx context.Context, w *locktest.World, others ...string) *locktest.Waiter {
 	for i, value := range others {
 		if value != "" {
-			w.Nodes[i].Ask(ctx, pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: value, Expiry: time.Hour})
+			w.Nodes[i].Ask(ctx, protocol.Request{Op: protocol.Acquire, Name: locktest.Name, Value: value, Expiry: time.Hour})
 		}
 		w.Faulty[i].Delay(0, 100*time.Millisecond)
 	}
@@ -159,7 +160,7 @@ func TestContextEndsAfterASplitVote(t *testing.T) {
 		})
 		w.WantErr(g.Err, context.Canceled, redlatch.ErrTaken)
 		time.Sleep(time.Minute)
-		if got := w.TakeSent(0); !slices.Equal(got, []pool.Op{pool.Acquire}) {
+		if got := w.TakeSent(0); !slices.Equal(got, []protocol.Op{protocol.Acquire}) {
 			w.Errorf("node 0 received %v, want one acquire", got)
 		}
 	})
@@ -171,10 +172,10 @@ func TestCloseAfterASplitVote(t *testing.T) {
 	for _, test := range []struct {
 		others []string // the values of the other clients; the client with the lowest value ranks first
 		took   time.Duration
-		want   []pool.Op // what node 0 receives
+		want   []protocol.Op // what node 0 receives
 	}{
-		{[]string{"a", "b", "c"}, 0, []pool.Op{pool.Acquire}},
-		{[]string{"", "~b", "~c"}, 50 * time.Millisecond, []pool.Op{pool.Acquire, pool.Release}},
+		{[]string{"a", "b", "c"}, 0, []protocol.Op{protocol.Acquire}},
+		{[]string{"", "~b", "~c"}, 50 * time.Millisecond, []protocol.Op{protocol.Acquire, protocol.Release}},
 	} {
 		locktest.Run(t, 3, func(w *locktest.World) {
 			g := splitTry(context.Background(), w, test.others...)
@@ -195,7 +196,7 @@ func TestCloseAfterASplitVote(t *testing.T) {
 // A pool of another library need not report which client has its key.
 func TestSplitVoteWithoutTheValuesOfCompetitors(t *testing.T) {
 	withoutOwners := func(p pool.Pool) pool.Pool {
-		return locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+		return locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 			a, err := p.Ask(ctx, req)
 			a.Owner = ""
 			return a, err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -32,12 +33,12 @@ func newPoller(w *locktest.World, queues bool) *poller {
 	p := new(poller)
 	var pools []pool.Pool
 	for _, node := range w.Nodes {
-		pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+		pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 			p.requests.Add(1)
 			time.Sleep(oneWay)
 			defer time.Sleep(oneWay)
 			if p.dead.Load() {
-				return pool.Answer{}, pool.NotSent(locktest.ErrDown)
+				return protocol.Answer{}, protocol.NotSent(locktest.ErrDown)
 			}
 			if !queues {
 				req.Wait, req.Again, req.HandOver, req.Explain = false, false, false, req.Explain || req.Wait
@@ -224,7 +225,7 @@ func frozenListeners(w *locktest.World, live *redlatch.Locker) {
 	for range 20 {
 		r.turn(w, live, 0)
 	}
-	if took := time.Since(start); took > time.Second+2*pool.Reservation {
+	if took := time.Since(start); took > time.Second+2*protocol.Reservation {
 		w.Errorf("20 turns took %v", took)
 	}
 	for _, p := range frozen {

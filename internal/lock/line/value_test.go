@@ -11,8 +11,9 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // If Lock uses one value for all its tries, it does not join a wait queue, because other clients might use the same
@@ -40,14 +41,14 @@ func TestLateReleaseOfSplitVoteSparesTheLock(t *testing.T) {
 			locktest.Run(t, 2, func(w *locktest.World) {
 				w.Take(1)
 				var mu sync.Mutex
-				var late []pool.Request // releases that the node has not run yet
+				var late []protocol.Request // releases that the node has not run yet
 				released, stalls, asks := make(map[string]bool), true, 0
-				node := locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+				node := locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 					mu.Lock()
 					defer mu.Unlock()
-					if req.Op == pool.Release && stalls && released[req.Value] && fault == "unanswered acquire" {
+					if req.Op == protocol.Release && stalls && released[req.Value] && fault == "unanswered acquire" {
 						late = append(late, req)
-						return pool.Answer{}, pool.ErrClosed
+						return protocol.Answer{}, pool.ErrClosed
 					}
 					a, err := w.Nodes[0].Ask(ctx, req)
 					if req.Wait {
@@ -56,12 +57,12 @@ func TestLateReleaseOfSplitVoteSparesTheLock(t *testing.T) {
 					switch {
 					case req.Wait && asks == 2 && fault == "unanswered acquire":
 						released[req.Value] = false
-						return pool.Answer{}, pool.ErrClosed
-					case req.Op == pool.Release && stalls && fault == "resent release":
+						return protocol.Answer{}, pool.ErrClosed
+					case req.Op == protocol.Release && stalls && fault == "resent release":
 						late, a.Resent = append(late, req), true
-					case req.Op == pool.Release && asks > 2:
+					case req.Op == protocol.Release && asks > 2:
 						released[req.Value] = true
-					case req.Op == pool.Acquire:
+					case req.Op == protocol.Acquire:
 						released[req.Value] = false
 					}
 					return a, err
@@ -97,14 +98,14 @@ func TestReleasedValueIsReused(t *testing.T) {
 			w.Take(1)
 			var mu sync.Mutex
 			released, again, others := make(map[string]bool), 0, 0
-			node := locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			node := locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 				mu.Lock()
 				defer mu.Unlock()
 				switch {
-				case req.Op == pool.Release:
+				case req.Op == protocol.Release:
 					released[req.Value] = true
 					if !confirmed {
-						return pool.Answer{}, pool.ErrClosed
+						return protocol.Answer{}, pool.ErrClosed
 					}
 				case released[req.Value]:
 					again++
@@ -149,9 +150,9 @@ func TestRevivedKeyIsNotAVote(t *testing.T) {
 // revivedKeyIsNotAVote makes a client acquire and release the key on node 0, and then acquire the lock on the other
 // nodes with the same value.
 func revivedKeyIsNotAVote(w *locktest.World, options ...redlatch.Option) {
-	ask := func(i int, op pool.Op, value string) {
-		a, err := w.Nodes[i].Ask(context.Background(), pool.Request{Op: op, Name: locktest.Name, Value: value, Expiry: locktest.Expiry})
-		if err != nil || a.State != pool.Yes {
+	ask := func(i int, op protocol.Op, value string) {
+		a, err := w.Nodes[i].Ask(context.Background(), protocol.Request{Op: op, Name: locktest.Name, Value: value, Expiry: locktest.Expiry})
+		if err != nil || a.State != protocol.Yes {
 			w.Fatalf("node %d, %v %q: %v, %v", i, op, value, a.State, err)
 		}
 	}
@@ -159,17 +160,17 @@ func revivedKeyIsNotAVote(w *locktest.World, options ...redlatch.Option) {
 	w.Take(1, 2)
 	g := w.StartLock(w.NewMutex(append(options, redlatch.WithRestartGuard(locktest.Expiry))...))
 	time.Sleep(time.Second) // the client acquires and releases the key on node 0 again and again
-	ask(0, pool.Acquire, "a third client's")
-	ask(1, pool.Release, "another")
-	ask(2, pool.Release, "another")
+	ask(0, protocol.Acquire, "a third client's")
+	ask(1, protocol.Release, "another")
+	ask(2, protocol.Release, "another")
 	<-g.Done
 	w.Must(g.Err)
-	if !slices.ContainsFunc(w.Faulty[0].Requests(), func(req pool.Request) bool { return req.Op == pool.Release && req.Value == g.Value() }) {
+	if !slices.ContainsFunc(w.Faulty[0].Requests(), func(req protocol.Request) bool { return req.Op == protocol.Release && req.Value == g.Value() }) {
 		w.Fatal("node 0 has not released the lock's value")
 	}
 
 	w.Nodes[0].Clear()
-	ask(0, pool.Acquire, g.Value())
+	ask(0, protocol.Acquire, g.Value())
 	w.Nodes[1].Clear()
 	w.WantErr(g.Extend(w.Context()), redlatch.ErrNoQuorum, pool.ErrQuarantined)
 	time.Sleep(time.Until(g.Until())) // the nodes 0 and 2 still have their keys
@@ -196,7 +197,7 @@ func TestLockWonTooLateIsReleased(t *testing.T) {
 		time.Sleep(time.Second)
 		acquired := make(map[string]int)
 		for _, req := range p.Links[0].Requests() {
-			if req.Op == pool.Acquire {
+			if req.Op == protocol.Acquire {
 				acquired[req.Value]++
 			}
 		}
@@ -221,7 +222,7 @@ func TestUnansweredValueIsNotReused(t *testing.T) {
 		m := w.Lock(redlatch.WithNodeTimeout(locktest.NodeTimeout))
 		var values []string
 		for _, req := range w.Faulty[0].Requests() {
-			if req.Op == pool.Acquire {
+			if req.Op == protocol.Acquire {
 				values = append(values, req.Value)
 			}
 		}
@@ -261,8 +262,8 @@ func TestUnansweredAcquiresAreReleased(t *testing.T) {
 			for range lateAcquires {
 				synctest.Wait()
 				w.WantNoKeys()
-				late := pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: value, Expiry: locktest.Expiry}
-				if a, err := w.Nodes[0].Ask(context.Background(), late); err != nil || a.State != pool.Yes {
+				late := protocol.Request{Op: protocol.Acquire, Name: locktest.Name, Value: value, Expiry: locktest.Expiry}
+				if a, err := w.Nodes[0].Ask(context.Background(), late); err != nil || a.State != protocol.Yes {
 					w.Fatal(a, err)
 				}
 				// FindQueues has set a key, too.
@@ -278,12 +279,12 @@ func TestUnansweredAcquiresAreReleased(t *testing.T) {
 
 // answerNextRelease repairs a link that loses its replies, and returns within a millisecond after the link has answered a
 // release. The requests that a failed call has left to the background still lose their replies.
-func answerNextRelease(w *locktest.World, link *pooltest.Faulty) {
+func answerNextRelease(w *locktest.World, link *protocoltest.Faulty) {
 	w.Helper()
 	synctest.Wait()
 	link.LoseReplies(0)
 	link.ClearRequests()
-	isRelease := func(req pool.Request) bool { return req.Op == pool.Release }
+	isRelease := func(req protocol.Request) bool { return req.Op == protocol.Release }
 	for begun := time.Now(); !slices.ContainsFunc(link.Requests(), isRelease); time.Sleep(time.Millisecond) {
 		if time.Since(begun) > locktest.Patience {
 			w.Fatal("the client has not repeated its release")

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/round"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -20,7 +20,7 @@ const (
 	// maxPlace keeps the square of a place from overflowing. The pause has reached tryEvery long before.
 	maxPlace = 1000
 
-	// pollSlack is how much later than planned an announced poll may be: see [pool.Request.PollsWithin].
+	// pollSlack is how much later than planned an announced poll may be: see [protocol.Request.PollsWithin].
 	pollSlack = 50 * time.Millisecond
 
 	// tryEvery is how often the first client in a wait queue asks for the lock without being notified. This is needed
@@ -58,7 +58,7 @@ const (
 type view struct {
 	asked  time.Time     // when the request was sent
 	at     time.Time     // when the nodes answered; zero before the first request
-	place  int           // the client's best place in any queue, from 1; pool.Joined if unknown; 0 without queues
+	place  int           // the client's best place in any queue, from 1; protocol.Joined if unknown; 0 without queues
 	cue    cue           // how the client learns that the lock is free
 	booked bool          // the only node has stored the client's booking
 	free   time.Time     // when the keys on a quorum of the nodes are due to expire; zero if unknown
@@ -90,14 +90,14 @@ func (v *view) update(t *round.Tally, rule quorum.Rule, learns cue, asked, now t
 		switch {
 		case t.Votes.Yes.Has(i):
 			gone = gone.With(i)
-		case a.State == pool.Other && a.TTL > 0:
+		case a.State == protocol.Other && a.TTL > 0:
 			// The node reports whole milliseconds, so the key can last up to a millisecond longer.
 			ends = append(ends, end{i, now.Add(a.TTL).Add(time.Millisecond)})
 		}
 		if !joined(a) {
 			continue
 		}
-		if v.place == 0 || v.place == pool.Joined || a.Place > 0 && a.Place < v.place {
+		if v.place == 0 || v.place == protocol.Joined || a.Place > 0 && a.Place < v.place {
 			v.place = a.Place
 		}
 	}
@@ -112,7 +112,7 @@ func (v *view) update(t *round.Tally, rule quorum.Rule, learns cue, asked, now t
 }
 
 // joined reports whether a node has put the client into its wait queue for a plain lock.
-func joined(a pool.Answer) bool { return a.State == pool.Other && a.Place != 0 }
+func joined(a protocol.Answer) bool { return a.State == protocol.Other && a.Place != 0 }
 
 // quorumNotifies reports whether a quorum of the nodes has put the client into its wait queues, and can notify that client.
 func quorumNotifies(t *round.Tally, nodes *round.Nodes) bool {

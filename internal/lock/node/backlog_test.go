@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // lockMany acquires so many locks whose names begin with prefix.
@@ -46,14 +46,14 @@ func wantCloseWithin(t testing.TB, locker *redlatch.Locker, limit time.Duration)
 
 // The releases of one Locker end with their keys, although those of another Locker are due earlier and stay pending.
 func TestShortReleasesExpireAmongLongOnes(t *testing.T) {
-	for name, fail := range map[string]func(*pooltest.Faulty){
-		"hung":     (*pooltest.Faulty).Hang,
-		"refusing": func(f *pooltest.Faulty) { f.Refuse(errors.New("loading")) },
+	for name, fail := range map[string]func(*protocoltest.Faulty){
+		"hung":     (*protocoltest.Faulty).Hang,
+		"refusing": func(f *protocoltest.Faulty) { f.Refuse(errors.New("loading")) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				a, b, c := memory.New(), memory.New(), memory.New()
-				third := pooltest.Wrap(c)
+				third := protocoltest.Wrap(c)
 				long, short := redlatch.New(a, b, third), redlatch.New(a, b, third)
 				held := append(lockMany(t, long, "long", 200, time.Hour), lockMany(t, short, "short", 200, 5*time.Second)...)
 				synctest.Wait()
@@ -78,7 +78,7 @@ func TestShortReleasesExpireAmongLongOnes(t *testing.T) {
 func TestRepeatedUnlockLeavesOneRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := memory.New()
-		faulty := pooltest.Wrap(server)
+		faulty := protocoltest.Wrap(server)
 		locker := redlatch.New(faulty)
 		held := lockMany(t, locker, "lock", 3, time.Hour)
 		faulty.Refuse(errors.New("loading"))
@@ -105,7 +105,7 @@ func BenchmarkPendingReleases(b *testing.B) {
 		b.Run(fmt.Sprint(locks), func(b *testing.B) {
 			for b.Loop() {
 				b.StopTimer()
-				third := pooltest.Wrap(memory.New())
+				third := protocoltest.Wrap(memory.New())
 				locker := redlatch.New(memory.New(), memory.New(), third)
 				held := lockMany(b, locker, "lock", locks, time.Hour)
 				time.Sleep(time.Second) // until each server has all keys

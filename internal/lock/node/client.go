@@ -3,6 +3,7 @@ package node
 import (
 	"reflect"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -17,43 +18,43 @@ type Description struct {
 	// Underlying is equal for all pools with the same connections, even if their clients are different wrappers.
 	Underlying any
 
-	Bounded     bool // see pool.Bounded
-	Listens     bool // see pool.Listener
-	Rehashes    bool // see pool.Rehasher
-	Connections int  // see pool.Limited
+	Bounded     bool // see protocol.Bounded
+	Listens     bool // see protocol.Listener
+	Rehashes    bool // see protocol.Rehasher
+	Connections int  // see protocol.Limited
 
-	poolSize PoolSize   // the most connections to one server
-	idler    pool.Idler // the pool, or nil
+	poolSize PoolSize       // the most connections to one server
+	idler    protocol.Idler // the pool, or nil
 	traits   traits.Traits
 }
 
 // Describe reads all that p tells about its client.
 func Describe(p pool.Pool) Description {
 	c := Description{Pool: p, Underlying: p}
-	if p, ok := p.(pool.Identified); ok {
+	if p, ok := p.(protocol.Identified); ok {
 		c.Underlying = p.ID()
 	}
 	if identifies(c.Underlying) {
 		c.ID = c.Underlying
 	}
-	if p, ok := p.(pool.Sharer); ok {
+	if p, ok := p.(protocol.Sharer); ok {
 		c.Underlying = p.SharedClient()
 	}
-	if p, ok := p.(pool.Bounded); ok {
+	if p, ok := p.(protocol.Bounded); ok {
 		c.Bounded = p.Bounded()
 	}
-	if p, ok := p.(pool.Rehasher); ok {
+	if p, ok := p.(protocol.Rehasher); ok {
 		c.Rehashes = p.Rehashes()
 	}
-	if p, ok := p.(pool.Limited); ok {
+	if p, ok := p.(protocol.Limited); ok {
 		c.Connections = p.Connections()
 	}
 	c.poolSize = PoolSize(c.Connections)
-	if p, ok := p.(pool.Sized); ok && c.poolSize == 0 {
+	if p, ok := p.(protocol.Sized); ok && c.poolSize == 0 {
 		c.poolSize = PoolSize(p.PoolSize())
 	}
-	_, c.Listens = p.(pool.Listener)
-	c.idler, _ = p.(pool.Idler)
+	_, c.Listens = p.(protocol.Listener)
+	c.idler, _ = p.(protocol.Idler)
 	c.traits, _ = traits.Of(p)
 	return c
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // This file rations the connections of the program's client. Held locks and the program's own commands go before new locks.
@@ -74,7 +74,7 @@ func (n PoolSize) stayingTries() int { return cmp.Or(int(n), UsualPoolSize) }
 // Askers returns how many waiting goroutines may ask for one lock at a time, for permits or as readers.
 func (n PoolSize) Askers() int {
 	if n == 0 {
-		return pool.MaxPermits // the client probably shares its connections between requests, or has no limit
+		return protocol.MaxPermits // the client probably shares its connections between requests, or has no limit
 	}
 	return int(max(1, n/2, n-max(n/spareShare, minSpare)))
 }
@@ -126,8 +126,8 @@ func (n PoolSize) probes(underWay, idle int) int {
 // crowded reports whether a request must make room for probes, if it is one of so many requests under way. Renewals begin
 // to do so earlier, because they would keep their connections for as long as their locks are valid. A request beyond
 // the size of the pool has no connection to give up, and would only lose its place in the client's queue.
-func (n PoolSize) crowded(op pool.Op, underWay int) bool {
-	if op == pool.Extend && underWay > max(int(n)/2, 1) {
+func (n PoolSize) crowded(op protocol.Op, underWay int) bool {
+	if op == protocol.Extend && underWay > max(int(n)/2, 1) {
 		return underWay <= int(n)
 	}
 	return underWay == int(n)

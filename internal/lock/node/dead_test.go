@@ -9,6 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -30,13 +31,13 @@ type droppingClient struct {
 	drops       int
 
 	mu   sync.Mutex
-	sent []pool.Op // guarded by mu
+	sent []protocol.Op // guarded by mu
 }
 
 func (c *droppingClient) Bounded() bool         { return true }
 func (c *droppingClient) Traits() traits.Traits { return traits.Traits{Multiplexes: c.multiplexes} }
 
-func (c *droppingClient) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (c *droppingClient) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	c.mu.Lock()
 	c.sent = append(c.sent, req.Op)
 	dropped := len(c.sent) <= c.drops
@@ -45,13 +46,13 @@ func (c *droppingClient) Ask(ctx context.Context, req pool.Request) (pool.Answer
 		return c.Pool.Ask(ctx, req)
 	}
 	time.Sleep(10 * time.Millisecond)
-	return pool.Answer{}, pool.NoAnswer(10 * time.Millisecond)
+	return protocol.Answer{}, protocol.NoAnswer(10 * time.Millisecond)
 }
 
 func (c *droppingClient) acquires() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(slices.DeleteFunc(slices.Clone(c.sent), func(op pool.Op) bool { return op != pool.Acquire }))
+	return len(slices.DeleteFunc(slices.Clone(c.sent), func(op protocol.Op) bool { return op != protocol.Acquire }))
 }
 
 func TestYoungCommandOnADroppedConnection(t *testing.T) {

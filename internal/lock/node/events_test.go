@@ -11,6 +11,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -329,9 +330,9 @@ func TestNodeThatRefusesOneOperationHasNotRecovered(t *testing.T) {
 		var recorder locktest.Recorder
 		var failure error
 		node := memory.New()
-		m := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
-			if req.Op == pool.Extend && failure != nil {
-				return pool.Answer{}, failure
+		m := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+			if req.Op == protocol.Extend && failure != nil {
+				return protocol.Answer{}, failure
 			}
 			return node.Ask(ctx, req)
 		})).NewMutex(locktest.Name, redlatch.WithHooks(recorder.Hook))
@@ -366,7 +367,7 @@ func TestNodeWithoutFencingTokensHasNotRecovered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var recorder locktest.Recorder
 		node := memory.New()
-		locker := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+		locker := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 			a, err := node.Ask(ctx, req)
 			a.Fence = 0
 			return a, err

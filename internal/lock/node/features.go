@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/redlatch/redlatch/internal/health"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -26,12 +27,12 @@ const (
 //   - The server forbids scripts, and has never run a script for this client.
 //   - The node cannot provide a fencing token, the restart guard or readers, and has never done so for this client.
 //   - The name of the lock is in another slot than the key that such a feature requires.
-func (n *Node) Permanent(req *pool.Request, err error) bool {
-	if errors.Is(err, pool.ErrUnsupported) || errors.Is(err, health.ErrNoVote) {
+func (n *Node) Permanent(req *protocol.Request, err error) bool {
+	if errors.Is(err, protocol.ErrUnsupported) || errors.Is(err, health.ErrNoVote) {
 		return (req.Guard > 0 && !n.guarded.Load()) || (req.Fenced && !n.fenced.Load()) || (req.AsReader && !n.servedReader.Load()) ||
 			health.RefusedWith(err, "crossslot ")
 	}
-	if _, permanent := pool.Remedy(err); !permanent {
+	if _, permanent := protocol.Remedy(err); !permanent {
 		return false
 	}
 	return !n.served.Load() || errors.Is(err, pool.ErrClientClosed) || health.RefusedWith(err, "moved ") ||
@@ -42,13 +43,13 @@ func (n *Node) Permanent(req *pool.Request, err error) bool {
 func (n *Node) Queue() QueueState { return QueueState(n.queue.Load()) }
 
 // recordFeatures records which features the node supports, according to its answer to req.
-func (n *Node) recordFeatures(req *nodeRequest, a *pool.Answer, err error) {
+func (n *Node) recordFeatures(req *nodeRequest, a *protocol.Answer, err error) {
 	if onlyLooked(a) {
 		return
 	}
 	if err == nil && !n.scripted.Load() {
 		n.served.Store(true)
-		n.scripted.Store(req.Op != pool.Acquire || req.Explain || req.Wait || req.NeedsFenceOrGuard() || a.Server != "")
+		n.scripted.Store(req.Op != protocol.Acquire || req.Explain || req.Wait || req.NeedsFenceOrGuard() || a.Server != "")
 	}
 	if req.TestInbox {
 		n.recordTest(&req.Spec.Request, *a)

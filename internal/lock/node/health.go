@@ -5,7 +5,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/health"
 	"github.com/redlatch/redlatch/internal/lock/restart"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A reporter records whether a node works for one Locker, and which state was last reported.
@@ -21,7 +21,7 @@ type reporter struct {
 // calls of the callback never overlap.
 //
 // A server that restarts first fails for another reason. That failure ends when the pause begins, so that the pause has a report.
-func (n *Node) Observe(op pool.Op, err error, report func(err error)) {
+func (n *Node) Observe(op protocol.Op, err error, report func(err error)) {
 	n.Server.Health.Record(op, err)
 	r := &n.reporter
 	if err == nil && !r.state.Failing() {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/internal/stack"
 	"github.com/redlatch/redlatch/pool"
@@ -31,7 +32,7 @@ type hedgedRequest struct {
 	node  *Node
 	start time.Time
 
-	started func(context.Context) (pool.Answer, error) // completes the original, if a starter has already sent it
+	started func(context.Context) (protocol.Answer, error) // completes the original, if a starter has already sent it
 
 	parent  scope.Hedging   // of ctx
 	ctx     context.Context // of all attempts; has the values of the caller's context
@@ -52,13 +53,13 @@ type hedgedRequest struct {
 
 // An attemptResult is the outcome of one attempt of a request.
 type attemptResult struct {
-	pool.Answer
+	protocol.Answer
 	err   error
 	first bool
 }
 
 // hedge returns the answer to req, which has begun at start. For makesRoom and started, see [hedgedRequest].
-func (n *Node) hedge(ctx context.Context, req *nodeRequest, start time.Time, makesRoom bool, started func(context.Context) (pool.Answer, error)) (pool.Answer, error) {
+func (n *Node) hedge(ctx context.Context, req *nodeRequest, start time.Time, makesRoom bool, started func(context.Context) (protocol.Answer, error)) (protocol.Answer, error) {
 	ctx, lingerer := n.linger(ctx, req)
 	defer lingerer.Stop()
 	h := &hedgedRequest{nodeRequest: *req, node: n, start: start, makesRoom: makesRoom, started: started}
@@ -67,7 +68,7 @@ func (n *Node) hedge(ctx context.Context, req *nodeRequest, start time.Time, mak
 
 // run returns the answer to the request, or the reason why there is none. Each attempt has its own goroutine, so that the
 // original can outlive the call.
-func (h *hedgedRequest) run(ctx context.Context) (pool.Answer, error) {
+func (h *hedgedRequest) run(ctx context.Context) (protocol.Answer, error) {
 	h.results = make(chan attemptResult)
 	h.spareEnd = h.start.Add(h.node.usualTimeout(h.Limits.Timeout))
 	if h.IsLastRelease() {
@@ -101,7 +102,7 @@ func (h *hedgedRequest) send() {
 }
 
 // nextAttempt returns an attempt of the request, and records that the attempt is under way.
-func (h *hedgedRequest) nextAttempt() pool.Request {
+func (h *hedgedRequest) nextAttempt() protocol.Request {
 	first, detour := h.attempts == 0, h.overtaken
 	h.attempts++
 	h.running++
@@ -121,7 +122,7 @@ func (h *hedgedRequest) nextAttempt() pool.Request {
 }
 
 // ask passes an attempt to the pool. If started is not nil, ask only completes that attempt. Any goroutine may call ask.
-func (h *hedgedRequest) ask(req *pool.Request, started func(context.Context) (pool.Answer, error)) attemptResult {
+func (h *hedgedRequest) ask(req *protocol.Request, started func(context.Context) (protocol.Answer, error)) attemptResult {
 	start := h.start
 	if started == nil {
 		start = time.Now()
@@ -181,7 +182,7 @@ func (h *hedgedRequest) replace(r attemptResult) error {
 	case errors.Is(r.err, scope.ErrLeftQueue):
 		return h.requeue(r.err)
 	}
-	return pool.NoAnswer(h.QuorumTimeout)
+	return protocol.NoAnswer(h.QuorumTimeout)
 }
 
 // endedEarly reports whether the original may have timed out before the server had its usual time to answer. That is true
@@ -203,13 +204,13 @@ func (h *hedgedRequest) left() time.Duration { return h.QuorumTimeout - time.Sin
 func (h *hedgedRequest) step() (time.Duration, error) {
 	now := time.Now()
 	if h.left() <= 0 {
-		return 0, pool.NoAnswer(h.QuorumTimeout)
+		return 0, protocol.NoAnswer(h.QuorumTimeout)
 	}
 	if !h.Caller.Needs() {
 		if now.Before(h.spareEnd) {
 			return h.spareEnd.Sub(now), nil
 		}
-		return 0, pool.NoAnswer(h.Limits.Timeout)
+		return 0, protocol.NoAnswer(h.Limits.Timeout)
 	}
 	if end := now.Add(h.Limits.Timeout); end.After(h.spareEnd) { // the node may be only a little slower than the quorum
 		h.spareEnd = end
@@ -279,7 +280,7 @@ func (h *hedgedRequest) conclusive(r attemptResult) bool {
 	switch {
 	case r.err != nil:
 		return false
-	case h.Op != pool.Acquire || r.State == pool.Yes || h.attempts == 1:
+	case h.Op != protocol.Acquire || r.State == protocol.Yes || h.attempts == 1:
 		return true
 	}
 	return r.Owner != h.Value && (r.Owner != "" || !r.first) // the answer to a plain SET does not name the owner
@@ -292,7 +293,7 @@ func (h *hedgedRequest) finish() {
 		h.cancel()
 		return
 	}
-	if h.Op == pool.Acquire {
+	if h.Op == protocol.Acquire {
 		h.parent.Overtake(h.replyWait())
 	}
 	h.cancel()
@@ -319,14 +320,14 @@ func (h *hedgedRequest) replyWait() time.Duration {
 
 // stray tells the Caller about an attempt that may have set the key or joined the wait queue.
 func (h *hedgedRequest) stray(r attemptResult) {
-	if h.Op == pool.Acquire && (r.State == pool.Yes || r.Place != 0 || r.err != nil && !request.NoEffect(r.err)) {
+	if h.Op == protocol.Acquire && (r.State == protocol.Yes || r.Place != 0 || r.err != nil && !request.NoEffect(r.err)) {
 		h.Caller.Stray(h.node, h.created && h.creates(r))
 	}
 }
 
 // creates reports whether an attempt of an acquire has certainly created the key. With Wait, it may have found its own key.
 func (h *hedgedRequest) creates(r attemptResult) bool {
-	return r.State == pool.Yes && r.Owner == "" && !h.Wait
+	return r.State == protocol.Yes && r.Owner == "" && !h.Wait
 }
 
 // giveUp cancels all attempts for the given reason, and waits for them, to learn whether any of them was sent.
@@ -343,7 +344,7 @@ func (h *hedgedRequest) giveUp(reason error) attemptResult {
 	}
 	switch err := h.failure.err; {
 	case err == nil:
-		return attemptResult{err: pool.NotSent(reason)}
+		return attemptResult{err: protocol.NotSent(reason)}
 	case errors.Is(err, scope.ErrLeftQueue):
 		return attemptResult{err: because(err, reason)}
 	case errors.Is(err, pool.ErrNoAnswer) && (h.attempts > 1 || h.left() < h.Limits.Timeout): // name the time of all attempts
@@ -355,7 +356,7 @@ func (h *hedgedRequest) giveUp(reason error) attemptResult {
 // because replaces err by reason, but keeps the information that nothing was sent.
 func because(err, reason error) error {
 	if errors.Is(err, pool.ErrNotSent) {
-		return pool.NotSent(reason)
+		return protocol.NotSent(reason)
 	}
 	return reason
 }

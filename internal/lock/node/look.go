@@ -7,17 +7,18 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/restart"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/reworded"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // This file makes a try look who the server is. Package restart judges what the try sees.
 
-// noLook is the [pool.Request.Look] of a request that does not look.
+// noLook is the [protocol.Request.Look] of a request that does not look.
 const noLook = ""
 
 // sendLooking implements [Node.Send] for a try that looks.
-func (n *Node) sendLooking(ctx context.Context, q *request.Spec, caller Caller) (pool.Answer, error) {
+func (n *Node) sendLooking(ctx context.Context, q *request.Spec, caller Caller) (protocol.Answer, error) {
 	start := time.Now()
 	look := n.Restarts.Look(q.Call, start)
 	a, err := n.send(ctx, q, caller, look)
@@ -34,15 +35,15 @@ func (n *Node) sendLooking(ctx context.Context, q *request.Spec, caller Caller) 
 }
 
 // onlyLooked reports whether the server has told who it is, but has not run the acquire.
-func onlyLooked(a *pool.Answer) bool { return a.State == 0 && a.Server != "" }
+func onlyLooked(a *protocol.Answer) bool { return a.State == 0 && a.Server != "" }
 
 // judge returns the error of the try q, which was sent with the given look at start, and has had the results a and err. It clears
 // an answer that does not count.
 //
 // Exclusion: a server that may have lost locks has no vote, even if it has set the key.
-func (n *Node) judge(q *request.Spec, look string, start time.Time, a *pool.Answer, err error) error {
+func (n *Node) judge(q *request.Spec, look string, start time.Time, a *protocol.Answer, err error) error {
 	seen := restart.Sighting{Server: a.Server, Origin: a.Origin, Look: look, Name: q.Name, Sent: start, At: time.Now(), Rehashes: n.Rehashes}
-	if full := pool.EvictionOf(err); full != nil && full.Server != "" { // without a server, the client would stop looking
+	if full := protocol.EvictionOf(err); full != nil && full.Server != "" { // without a server, the client would stop looking
 		seen.Server, seen.Origin, seen.Policy = full.Server, full.Origin, full.Policy
 		n.Restarts.Judge(seen, q.Call) // the server has no vote in any case
 	}
@@ -54,34 +55,34 @@ func (n *Node) judge(q *request.Spec, look string, start time.Time, a *pool.Answ
 		return nil
 	}
 	pause.NoEffect = onlyLooked(a) && !a.Resent
-	*a = pool.Answer{Resent: a.Resent}
+	*a = protocol.Answer{Resent: a.Resent}
 	return pause
 }
 
 // repeatOnNewServer sends the try q again, after it has met a server that is new to the client, but beyond suspicion.
-func (n *Node) repeatOnNewServer(ctx context.Context, q *request.Spec, caller Caller, start time.Time, resent bool) (pool.Answer, error) {
+func (n *Node) repeatOnNewServer(ctx context.Context, q *request.Spec, caller Caller, start time.Time, resent bool) (protocol.Answer, error) {
 	if ctx.Err() != nil { // the call has waited for the first answer only to clean up
-		return pool.Answer{Resent: resent}, ctx.Err()
+		return protocol.Answer{Resent: resent}, ctx.Err()
 	}
 	again := q.Repetition(start, resent)
-	a, err := n.send(ctx, &again, caller, pool.AnyServer)
+	a, err := n.send(ctx, &again, caller, protocol.AnyServer)
 	a.Resent = a.Resent || resent
 	if resent && request.NoEffect(err) {
 		return a, errors.New(err.Error()) // the first sending may still have had an effect
 	}
-	err = n.judge(q, pool.AnyServer, start, &a, err)
+	err = n.judge(q, protocol.AnyServer, start, &a, err)
 	return a, err
 }
 
 // repeatWithoutLook sends the try q again, after its look has failed with the error refusal.
-func (n *Node) repeatWithoutLook(ctx context.Context, q *request.Spec, caller Caller, start time.Time, refusal error) (pool.Answer, error) {
+func (n *Node) repeatWithoutLook(ctx context.Context, q *request.Spec, caller Caller, start time.Time, refusal error) (protocol.Answer, error) {
 	again := q.Repetition(start, false) // a mock could not tell whether the key is that of the first sending
 	a, err := n.send(ctx, &again, caller, noLook)
 	mayHaveRun := !request.Refused(refusal)
-	a.Resent = a.Resent || mayHaveRun && a.State != pool.Yes
+	a.Resent = a.Resent || mayHaveRun && a.State != protocol.Yes
 	switch {
 	case err == nil:
-		_, definite := pool.Remedy(refusal)
+		_, definite := protocol.Remedy(refusal)
 		n.Restarts.Refuse(definite, time.Now())
 	case request.NoEffect(err) && !request.NoEffect(refusal):
 		return a, refusal
@@ -94,9 +95,9 @@ func mayRejectLook(err error) bool {
 	if errors.Is(err, pool.ErrNotSent) || errors.Is(err, pool.ErrClosed) || request.Unanswered(err) || reworded.LacksReply(err) {
 		return false
 	}
-	if pool.EvictionOf(err) != nil { // it has no remedy if the client library has sent the acquire twice
+	if protocol.EvictionOf(err) != nil { // it has no remedy if the client library has sent the acquire twice
 		return false
 	}
-	remedy, _ := pool.Remedy(err)
-	return pool.Forbidden(err) || remedy == ""
+	remedy, _ := protocol.Remedy(err)
+	return protocol.Forbidden(err) || remedy == ""
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -19,10 +20,10 @@ type gate struct {
 	refused atomic.Int32
 }
 
-func (g *gate) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (g *gate) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	if refusal := g.refusal.Load(); refusal != nil && req.Look != "" {
 		g.refused.Add(1)
-		return pool.Answer{}, *refusal
+		return protocol.Answer{}, *refusal
 	}
 	return g.node.Ask(ctx, req)
 }
@@ -88,7 +89,7 @@ func TestNoFallbackAfterASuccessfulLook(t *testing.T) {
 func TestServerThatTellsNothingForAWhileIsStillWatched(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		var denied atomic.Bool
-		w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+		w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 			if denied.Load() {
 				req.Look = ""
 			}
@@ -107,14 +108,14 @@ func TestServerThatTellsNothingForAWhileIsStillWatched(t *testing.T) {
 func TestAcquireFindsItsKeyAfterARestartWithData(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		server, restarts := "old", false
-		w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+		w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 			req.Look = ""
 			a, err := w.Nodes[0].Ask(ctx, req)
 			if restarts {
 				server, restarts = "new", false
-				a = pool.Answer{Resent: true}
+				a = protocol.Answer{Resent: true}
 			}
-			a.Server, a.Origin = server, &pool.Origin{Run: server, Loaded: true}
+			a.Server, a.Origin = server, &protocol.Origin{Run: server, Loaded: true}
 			return a, err
 		}))
 		w.Must(tryAndUnlock(w))

@@ -10,7 +10,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/tasks"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A Node sends requests to one lock server. All mutexes of a Locker share its Nodes, and all Lockers over one client
@@ -51,7 +51,7 @@ func New(c Description, s *Server, background *tasks.Group) *Node {
 // Send sends q to the server, and returns the answer like [pool.Pool.Ask]. It adds the node's inbox to q, and learns from the
 // answer which features the server supports. A try fails with a [*restart.Pause] if the server may have lost locks, and
 // with a [*pool.EvictionError] if it is about to lose them.
-func (n *Node) Send(ctx context.Context, q *request.Spec, caller Caller) (pool.Answer, error) {
+func (n *Node) Send(ctx context.Context, q *request.Spec, caller Caller) (protocol.Answer, error) {
 	if q.Call.Pause > 0 {
 		return n.sendLooking(ctx, q, caller)
 	}
@@ -61,8 +61,8 @@ func (n *Node) Send(ctx context.Context, q *request.Spec, caller Caller) (pool.A
 	return n.send(ctx, q, caller, noLook)
 }
 
-// send implements Send for the given [pool.Request.Look].
-func (n *Node) send(ctx context.Context, q *request.Spec, caller Caller, look string) (pool.Answer, error) {
+// send implements Send for the given [protocol.Request.Look].
+func (n *Node) send(ctx context.Context, q *request.Spec, caller Caller, look string) (protocol.Answer, error) {
 	req := nodeRequest{Caller: caller}
 	req.Spec = *q // in the literal, q would be copied twice
 	n.address(&req.Spec)
@@ -75,18 +75,18 @@ func (n *Node) send(ctx context.Context, q *request.Spec, caller Caller, look st
 // trackSilence sends req, and counts the server as silent until it answers. It waits as long as req allows. Like
 // [pool.Pool.Ask], it can block for longer if the pool is not bounded, so that later commands do not overtake a request that
 // has failed. It modifies req.
-func (n *Node) trackSilence(ctx context.Context, req *nodeRequest) (pool.Answer, error) {
+func (n *Node) trackSilence(ctx context.Context, req *nodeRequest) (protocol.Answer, error) {
 	start, timeout := time.Now(), req.Limits.Timeout
 	sent, underWay, err := n.waitToSend(ctx, req, start)
 	if err != nil {
-		return pool.Answer{}, n.explain(ctx, req, start, timeout, err)
+		return protocol.Answer{}, n.explain(ctx, req, start, timeout, err)
 	}
-	if req.Op == pool.Extend && n.countsRivals(underWay) {
+	if req.Op == protocol.Extend && n.countsRivals(underWay) {
 		defer n.recordRivals(n.traffic())
 	}
 
 	a, err := n.startOrHedge(n.watch(ctx, req), req, sent, underWay)
-	if req.Op == pool.Extend {
+	if req.Op == protocol.Extend {
 		n.recordExtension(err)
 	}
 	if n.end(sent, err, timeout) {
@@ -100,7 +100,7 @@ func (n *Node) trackSilence(ctx context.Context, req *nodeRequest) (pool.Answer,
 
 // startOrHedge starts req in the driver, and returns a prompt answer. Without one, req becomes a [hedgedRequest], unless
 // it has a hard limit. The request begins at start. The number of requests under way, underWay, includes req.
-func (n *Node) startOrHedge(ctx context.Context, req *nodeRequest, start time.Time, underWay int) (pool.Answer, error) {
+func (n *Node) startOrHedge(ctx context.Context, req *nodeRequest, start time.Time, underWay int) (protocol.Answer, error) {
 	if req.Awaited() {
 		ctx = n.prepareAwaited(ctx, req)
 	}

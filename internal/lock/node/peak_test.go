@@ -12,6 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
@@ -29,7 +30,7 @@ func (c *queueingClient) Bounded() bool         { return true }
 func (c *queueingClient) Traits() traits.Traits { return traits.Traits{HasQueue: true} }
 func (c *queueingClient) Connections() int      { return cap(c.connections) }
 
-func (c *queueingClient) Ask(ctx context.Context, req pool.Request) (a pool.Answer, err error) {
+func (c *queueingClient) Ask(ctx context.Context, req protocol.Request) (a protocol.Answer, err error) {
 	var leave <-chan time.Time
 	if limit, ok := scope.QueueLimit(ctx); ok {
 		leave = time.After(limit)
@@ -47,12 +48,12 @@ func (c *queueingClient) Ask(ctx context.Context, req pool.Request) (a pool.Answ
 	case <-ctx.Done():
 		err = ctx.Err()
 	case <-time.After(req.Timeout):
-		err = pool.NoAnswer(req.Timeout)
+		err = protocol.NoAnswer(req.Timeout)
 	}
 	if c.wrapped {
 		return a, err
 	}
-	return a, pool.NotSent(err)
+	return a, protocol.NotSent(err)
 }
 
 func (c *queueingClient) use() {
@@ -238,7 +239,7 @@ func TestAbandonedTryWithARecurringValueLeavesTheQueue(t *testing.T) {
 		defer cancel()
 		w.WantErr(w.NewMutex(locktest.WithOneValue()).Lock(ctx), context.DeadlineExceeded)
 		time.Sleep(time.Second)
-		if sent := w.TakeSent(0); slices.Contains(sent, pool.Acquire) {
+		if sent := w.TakeSent(0); slices.Contains(sent, protocol.Acquire) {
 			w.Errorf("the node has received %v, want no acquire", sent)
 		}
 	})

@@ -14,10 +14,11 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // If an unresponsive node has received an acquire, it sets the key when it recovers. The key is then released, even if
@@ -135,9 +136,9 @@ func TestOvertakingReleaseIsRepeatedSoon(t *testing.T) {
 // An acquire can arrive at the node after its release, for example if its connection has broken. The lock is then
 // released again.
 func TestLateAcquireIsReleased(t *testing.T) {
-	for fault, inject := range map[string]func(*pooltest.Faulty){
-		"late":   func(f *pooltest.Faulty) { f.Delay(locktest.NodeTimeout+200*time.Millisecond, 0) },
-		"broken": func(f *pooltest.Faulty) { f.Delay(200*time.Millisecond, 0); f.Break(1) },
+	for fault, inject := range map[string]func(*protocoltest.Faulty){
+		"late":   func(f *protocoltest.Faulty) { f.Delay(locktest.NodeTimeout+200*time.Millisecond, 0) },
+		"broken": func(f *protocoltest.Faulty) { f.Delay(200*time.Millisecond, 0); f.Break(1) },
 	} {
 		t.Run(fault, func(t *testing.T) {
 			locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
@@ -211,9 +212,9 @@ func TestRefusedReleaseIsRetried(t *testing.T) {
 			for range n {
 				node := memory.New()
 				nodes = append(nodes, node)
-				pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+				pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 					if busy.Load() {
-						return pool.Answer{}, &pool.ServerError{Message: "BUSY"}
+						return protocol.Answer{}, &pool.ServerError{Message: "BUSY"}
 					}
 					return node.Ask(ctx, req)
 				}))
@@ -275,7 +276,7 @@ func (c *lateClient) Traits() traits.Traits  { return traits.Traits{Late: c} }
 func (c *lateClient) MayAcquire(string) bool { return c.holding.Load() }
 func (c *lateClient) MayAcquireAny() bool    { return c.holding.Load() }
 
-func (c *lateClient) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (c *lateClient) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	if c.used.Swap(true) {
 		return c.Pool.Ask(ctx, req)
 	}
@@ -312,15 +313,15 @@ func TestSilentOnlyNodeReceivesTheRelease(t *testing.T) {
 func TestReleaseOnADeadServerEndsWithTheExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const dialling = 100 * time.Millisecond
-		l := redlatch.New(locktest.BoundedFunc(func(_ context.Context, req pool.Request) (pool.Answer, error) {
-			if req.Op == pool.Acquire {
-				return pool.Answer{}, pool.ErrClosed
+		l := redlatch.New(locktest.BoundedFunc(func(_ context.Context, req protocol.Request) (protocol.Answer, error) {
+			if req.Op == protocol.Acquire {
+				return protocol.Answer{}, pool.ErrClosed
 			}
 			time.Sleep(min(req.Timeout, dialling))
 			if req.Timeout < dialling {
-				return pool.Answer{}, pool.NoAnswer(req.Timeout)
+				return protocol.Answer{}, protocol.NoAnswer(req.Timeout)
 			}
-			return pool.Answer{}, pool.NotSent(syscall.ECONNREFUSED)
+			return protocol.Answer{}, protocol.NotSent(syscall.ECONNREFUSED)
 		}))
 		l.NewMutex(locktest.Name, redlatch.WithExpiry(time.Second)).TryLock(t.Context())
 		start := time.Now()

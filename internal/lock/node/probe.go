@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -126,7 +127,7 @@ func (s *search) due(now time.Time, idle, room int, spacing time.Duration) int {
 }
 
 // sendProbe sends a probe of the search s, which was due at the given time.
-func (n *Node) sendProbe(ctx context.Context, via pool.Pool, check pool.Request, s *search, sent time.Time) {
+func (n *Node) sendProbe(ctx context.Context, via pool.Pool, check protocol.Request, s *search, sent time.Time) {
 	before := n.took.Load()
 	_, err := via.Ask(n.Keys.Watch(ctx), check)
 	if err == nil { // if another answer has overtaken the probe, the latency of that answer stays

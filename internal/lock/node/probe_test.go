@@ -14,6 +14,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -44,7 +45,7 @@ func (c *client) drop(n int) {
 	c.dead, c.idle = min(n, c.size-c.busy), 0
 }
 
-func (c *client) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (c *client) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	ask := c.Pool.Ask
@@ -54,7 +55,7 @@ func (c *client) Ask(ctx context.Context, req pool.Request) (pool.Answer, error)
 	case c.idle > 0:
 		c.idle--
 	case c.busy == c.size:
-		return pool.Answer{}, pool.NotSent(errors.New("connection pool exhausted"))
+		return protocol.Answer{}, protocol.NotSent(errors.New("connection pool exhausted"))
 	}
 	c.busy++
 	c.peak = max(c.peak, c.busy)
@@ -67,12 +68,12 @@ func (c *client) Ask(ctx context.Context, req pool.Request) (pool.Answer, error)
 	return a, err
 }
 
-func vanish(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func vanish(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	select {
 	case <-ctx.Done():
-		return pool.Answer{}, ctx.Err()
+		return protocol.Answer{}, ctx.Err()
 	case <-time.After(req.Timeout):
-		return pool.Answer{}, pool.NoAnswer(req.Timeout)
+		return protocol.Answer{}, protocol.NoAnswer(req.Timeout)
 	}
 }
 
@@ -127,15 +128,15 @@ type batcher struct {
 func (b batcher) Connections() int { return 0 }
 func (b batcher) PoolSize() int    { return b.size }
 
-func (b batcher) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (b batcher) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	start := time.Now()
 	select {
 	case b.slots <- struct{}{}:
 		defer func() { <-b.slots }()
 	case <-ctx.Done():
-		return pool.Answer{}, pool.NotSent(ctx.Err())
+		return protocol.Answer{}, protocol.NotSent(ctx.Err())
 	case <-time.After(req.Timeout):
-		return pool.Answer{}, pool.NotSent(pool.NoAnswer(req.Timeout))
+		return protocol.Answer{}, protocol.NotSent(protocol.NoAnswer(req.Timeout))
 	}
 	req.Timeout = max(req.Timeout-time.Since(start), 1)
 	return b.client.Ask(ctx, req)
@@ -271,7 +272,7 @@ type sharded struct {
 func (sharded) Bounded() bool           { return true }
 func (s sharded) Traits() traits.Traits { return traits.Traits{Spreads: !s.proxied} }
 
-func (s sharded) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (s sharded) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	if strings.HasPrefix(req.Name, "hung") {
 		return vanish(ctx, req)
 	}
@@ -295,12 +296,12 @@ func TestHungMasterDoesNotHoldBackTheOthers(t *testing.T) {
 func TestProbeCompletesASlowHandshake(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		var connected atomic.Bool
-		m := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+		m := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 			if !connected.Load() {
 				dial := req
 				dial.Timeout = min(req.Timeout, time.Second)
 				if _, err := vanish(ctx, dial); ctx.Err() != nil || req.Timeout < time.Second {
-					return pool.Answer{}, pool.NotSent(err)
+					return protocol.Answer{}, protocol.NotSent(err)
 				}
 				connected.Store(true)
 			}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -54,7 +55,7 @@ type Caller interface {
 
 // SendVia is like [Node.Send] for a request that only reads. The pool via serves q and its probes in place of the node's own
 // pool, and must use the same client.
-func (n *Node) SendVia(ctx context.Context, via pool.Pool, q request.Spec, caller Caller) (pool.Answer, error) {
+func (n *Node) SendVia(ctx context.Context, via pool.Pool, q request.Spec, caller Caller) (protocol.Answer, error) {
 	return n.trackSilence(ctx, &nodeRequest{Spec: q, Caller: caller, Via: via})
 }
 
@@ -74,7 +75,7 @@ func (r *nodeRequest) promptWait(ctx context.Context) (context.Context, time.Dur
 	switch {
 	case r.Linger == request.AfterWork: // in a shutdown, ctx has already ended
 		return context.WithoutCancel(ctx), min(r.interval(), unwatched)
-	case r.Op == pool.Release, r.Awaited(): // some clients would drop the command at the deadline
+	case r.Op == protocol.Release, r.Awaited(): // some clients would drop the command at the deadline
 		return withDeadline{ctx, r.deadline}, r.interval()
 	}
 	return ctx, r.interval()
@@ -124,7 +125,7 @@ func (n *Node) waitToSend(ctx context.Context, req *nodeRequest, start time.Time
 			limit := req.limit()
 			left = limit - now.Sub(start)
 			if left <= 0 {
-				return now, 0, pool.NotSent(pool.NoAnswer(limit))
+				return now, 0, protocol.NotSent(protocol.NoAnswer(limit))
 			}
 		}
 		underWay, ready := n.begin(now, req)
@@ -140,13 +141,13 @@ func (n *Node) waitToSend(ctx context.Context, req *nodeRequest, start time.Time
 			req.ClearBarrier()
 		case <-time.After(min(req.pace(), left)):
 		case <-ctx.Done():
-			return now, 0, pool.NotSent(ctx.Err())
+			return now, 0, protocol.NotSent(ctx.Err())
 		}
 	}
 }
 
 // sendUnhedged sends a request with a hard limit, which is never hedged.
-func (n *Node) sendUnhedged(ctx context.Context, req *nodeRequest, start time.Time) (pool.Answer, error) {
+func (n *Node) sendUnhedged(ctx context.Context, req *nodeRequest, start time.Time) (protocol.Answer, error) {
 	ctx, lingerer := n.linger(ctx, req)
 	defer lingerer.Stop()
 	a, err := n.askWhenFree(ctx, n.poolFor(req), req.Original(req.Limits.Timeout), nil)
@@ -159,7 +160,7 @@ func (n *Node) mustMakeRoom(req *nodeRequest, underWay int) bool {
 	if !n.poolSize.crowded(req.Op, underWay) || req.Single() || !req.Caller.Needs() {
 		return false
 	}
-	return req.Op != pool.Extend || !n.queues(underWay) // a waiting extension would only lose its place
+	return req.Op != protocol.Extend || !n.queues(underWay) // a waiting extension would only lose its place
 }
 
 // queues reports whether a new command will probably wait in the client's queue. In a peak, a connection is idle for a moment

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -18,9 +19,9 @@ var constantValue = locktest.WithGenValueFunc(func() (string, error) { return "c
 // losesFirstAcquire returns a pool that loses the first acquire, and sends all other requests to the given node.
 func losesFirstAcquire(node pool.Pool) pool.Pool {
 	var lost atomic.Bool
-	return locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
-		if req.Op == pool.Acquire && lost.CompareAndSwap(false, true) {
-			return pool.Answer{}, pool.ErrClosed
+	return locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+		if req.Op == protocol.Acquire && lost.CompareAndSwap(false, true) {
+			return protocol.Answer{}, pool.ErrClosed
 		}
 		return node.Ask(ctx, req)
 	})

@@ -12,9 +12,10 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // For ten seconds, a program locks 100 times a second while its last node hangs.
@@ -77,9 +78,9 @@ func TestCloseReturnsWhenItsOwnReleaseIsConfirmed(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		start := time.Now()
 		refusedFor := map[string]time.Duration{"long": 5 * time.Second, "short": 10 * time.Millisecond}
-		p := locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
-			if req.Op == pool.Release && time.Since(start) < refusedFor[req.Name] {
-				return pool.Answer{}, pool.ErrNotSent
+		p := locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+			if req.Op == protocol.Release && time.Since(start) < refusedFor[req.Name] {
+				return protocol.Answer{}, pool.ErrNotSent
 			}
 			return w.Nodes[0].Ask(ctx, req)
 		})
@@ -125,16 +126,16 @@ func TestShortTimeoutDoesNotKeepANodeFromOtherLockers(t *testing.T) {
 func TestNewLockerRetriesARefusalOfAServerThatHasWorked(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Must(w.Lock().Unlock(w.Context()))
-		w.Faulty[0].Refuse(pool.NotSent(&pool.ServerError{Message: "WRONGPASS invalid username-password pair"}))
+		w.Faulty[0].Refuse(protocol.NotSent(&pool.ServerError{Message: "WRONGPASS invalid username-password pair"}))
 		time.AfterFunc(time.Second, func() { w.Faulty[0].Refuse(nil) })
 		w.Must(redlatch.New(w.Pools(0)...).NewMutex(locktest.Name).Lock(w.Context()))
 	})
 }
 
 func TestClientIsCollectedAfterAnOutage(t *testing.T) {
-	var client weak.Pointer[pooltest.Faulty]
+	var client weak.Pointer[protocoltest.Faulty]
 	synctest.Test(t, func(t *testing.T) {
-		faulty := pooltest.Wrap(memory.New())
+		faulty := protocoltest.Wrap(memory.New())
 		client = weak.Make(faulty)
 		faulty.Hang()
 		l := redlatch.New(faulty, memory.New(), memory.New())

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/message"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -111,7 +112,7 @@ func (n *Node) begin(now time.Time, req *nodeRequest) (underWay int, ready <-cha
 func (n *Node) mustWait(now time.Time, req *nodeRequest) bool {
 	tooMany := n.silence.requests >= maxUnanswered && now.Sub(n.silence.sent) < req.Limits.Timeout
 	blocked := n.silence.requests >= maxBlocked && n.clogged(&req.Spec)
-	return req.Op == pool.Acquire && (tooMany || blocked || n.redundant(req)) && n.holdsBack(now, req.Limits.Timeout)
+	return req.Op == protocol.Acquire && (tooMany || blocked || n.redundant(req)) && n.holdsBack(now, req.Limits.Timeout)
 }
 
 // redundant reports whether req is one more try of a call while the client still waits for an abandoned try. Each such try
@@ -207,7 +208,7 @@ func (n *Node) Unavailable(ctx context.Context, req *request.Spec) error {
 		return nil
 	}
 	n.probe(ctx, skipped, spare)
-	return pool.NotSent(reason)
+	return protocol.NotSent(reason)
 }
 
 // explain adds what is known about the server to err, with which req has failed. The request began at start, with the given

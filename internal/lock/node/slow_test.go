@@ -12,7 +12,7 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/tasks"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // If the other nodes form a quorum, calls stop sending requests to a hung node even before the node timeout has passed.
@@ -32,7 +32,7 @@ func TestSlowNodeIsSkipped(t *testing.T) {
 				}
 				acquires := 0
 				for _, op := range w.TakeSent(2) {
-					if op == pool.Acquire {
+					if op == protocol.Acquire {
 						acquires++
 					}
 				}
@@ -122,13 +122,13 @@ func TestLimitsOfSlowAndUnresponsiveNodes(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ended := make(chan struct{})
 			defer close(ended)
-			hung := locktest.PoolFunc(func(context.Context, pool.Request) (pool.Answer, error) {
+			hung := locktest.PoolFunc(func(context.Context, protocol.Request) (protocol.Answer, error) {
 				<-ended
-				return pool.Answer{}, nil
+				return protocol.Answer{}, nil
 			})
 			n := node.New(node.Describe(hung), new(node.Server), new(tasks.Group))
 			for range test.requests {
-				go n.Send(t.Context(), &request.Spec{Request: pool.Request{Op: pool.Check}, Limits: request.HardLimit(timeout)}, nil)
+				go n.Send(t.Context(), &request.Spec{Request: protocol.Request{Op: protocol.Check}, Limits: request.HardLimit(timeout)}, nil)
 			}
 			time.Sleep(test.after)
 			if got := n.Condition(time.Now(), timeout); got != test.want {

@@ -10,9 +10,10 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 const batchSize = 100
@@ -36,10 +37,10 @@ func wantWholeBatch(w *locktest.World, node int) {
 	}
 }
 
-var outages = map[string]func(*pooltest.Faulty){
-	"down":    func(f *pooltest.Faulty) { f.Refuse(locktest.ErrDown) },
-	"rejects": func(f *pooltest.Faulty) { f.Refuse(pool.NotSent(&pool.ServerError{Message: "LOADING"})) },
-	"hangs":   (*pooltest.Faulty).Hang,
+var outages = map[string]func(*protocoltest.Faulty){
+	"down":    func(f *protocoltest.Faulty) { f.Refuse(locktest.ErrDown) },
+	"rejects": func(f *protocoltest.Faulty) { f.Refuse(protocol.NotSent(&pool.ServerError{Message: "LOADING"})) },
+	"hangs":   (*protocoltest.Faulty).Hang,
 }
 
 // The requests grow neither with the locks nor with the Lockers, and the keys follow when the node returns.
@@ -92,7 +93,7 @@ func TestTopUpsSpareAHungNodeThatHasTheKeys(t *testing.T) {
 
 func TestTopUpsEndWithTheClient(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
-		w.Faulty[2].Refuse(pool.NotSent(pool.ErrClientClosed))
+		w.Faulty[2].Refuse(protocol.NotSent(pool.ErrClientClosed))
 		lockBatch(w, func() *redlatch.Locker { return w.Locker })
 		time.Sleep(time.Second)
 		w.TakeSent(2)
@@ -163,7 +164,7 @@ func TestCloseAsksANodeThatHasJustReturned(t *testing.T) {
 
 // A poolOf20 describes a client with 20 connections.
 type poolOf20 struct {
-	*pooltest.Faulty
+	*protocoltest.Faulty
 	waits bool
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -19,9 +20,9 @@ import (
 func TestProbesAreSpaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var asked atomic.Int64
-		unanswered := locktest.PoolFunc(func(context.Context, pool.Request) (pool.Answer, error) {
+		unanswered := locktest.PoolFunc(func(context.Context, protocol.Request) (protocol.Answer, error) {
 			asked.Add(1)
-			return pool.Answer{}, pool.NoAnswer(0)
+			return protocol.Answer{}, protocol.NoAnswer(0)
 		})
 		m := redlatch.New(memory.New(), memory.New(), unanswered).NewMutex(locktest.Name, locktest.Unrenewed)
 		if err := m.Lock(t.Context()); err != nil {
@@ -61,7 +62,7 @@ func TestUnresponsiveNodeIsProbed(t *testing.T) {
 				w.WantGoroutines(before + 10)
 				asked := w.Faulty[2].Requests()
 				for _, req := range asked {
-					if req.Op != pool.Check {
+					if req.Op != protocol.Check {
 						w.Errorf("the node received %v, want only probes", req.Op)
 					}
 				}
@@ -110,7 +111,7 @@ func TestUnusedNodeIsNotProbed(t *testing.T) {
 		w.Faulty[2].ClearRequests()
 		m := w.Lock()
 		w.WantKeys(m.Value(), m.Value(), m.Value())
-		if got := w.TakeSent(2); len(got) != 1 || got[0] != pool.Acquire {
+		if got := w.TakeSent(2); len(got) != 1 || got[0] != protocol.Acquire {
 			w.Errorf("the node received %v, want one acquire", got)
 		}
 	})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -39,7 +40,7 @@ func TestRenewalAtEachThirdOfTheExpiry(t *testing.T) {
 					t.Errorf("the node received %v, want nothing", sent)
 				}
 				time.Sleep(time.Nanosecond)
-				if sent := w.TakeSent(0); !slices.Equal(sent, []pool.Op{pool.Extend}) {
+				if sent := w.TakeSent(0); !slices.Equal(sent, []protocol.Op{protocol.Extend}) {
 					t.Errorf("the node received %v, want one extend", sent)
 				}
 				time.Sleep(2 * delay)
@@ -124,7 +125,7 @@ func TestRenewalCarriesTheFencingToken(t *testing.T) {
 					w.Errorf("node %d received no renewal", i)
 				}
 				for _, req := range requests {
-					if req.Op != pool.Extend || req.Fence != fence {
+					if req.Op != protocol.Extend || req.Fence != fence {
 						w.Errorf("node %d received %v with the token %d, want %d", i, req.Op, req.Fence, fence)
 					}
 				}

@@ -34,5 +34,5 @@ func (q *Spec) SetInbox(name string, open, tested bool) {
 // SetEntry tells the release q whether the node may have an entry of the value. Only then does q leave the wait queue.
 func (q *Spec) SetEntry(possible bool) { q.Again = q.Again && possible }
 
-// SetLook sets [pool.Request.Look], which depends on the servers that the node's client has seen.
+// SetLook sets [protocol.Request.Look], which depends on the servers that the node's client has seen.
 func (q *Spec) SetLook(look string) { q.Look = look }

@@ -6,6 +6,7 @@ import (
 	"net"
 
 	"github.com/redlatch/redlatch/internal/lock/restart"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -37,6 +38,6 @@ func NoEffect(err error) bool {
 	if pause := restart.PauseOf(err); pause != nil {
 		return pause.NoEffect
 	}
-	_, permanent := pool.Remedy(err)
+	_, permanent := protocol.Remedy(err)
 	return permanent || errors.Is(err, pool.ErrNotSent)
 }

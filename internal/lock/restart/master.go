@@ -3,7 +3,7 @@ package restart
 import (
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 const (
@@ -20,7 +20,7 @@ const (
 // Patience returns how much time a call with the given [Call.Pause] needs to outwait a whole pause after a failover.
 func Patience(pause time.Duration) time.Duration { return patientShare * (overlap + pause) }
 
-// A master is a server under one [pool.Answer.Server].
+// A master is a server under one [protocol.Answer.Server].
 type master struct {
 	id, run  string
 	seen     time.Time // when the latest look that it has answered was sent
@@ -89,7 +89,7 @@ func (w *Watch) meet(s Sighting) *master {
 
 // ranBeside reports whether m was still running when its successor had started, which rules out a restart. The predecessor of
 // the origin alone does not show that, because a server that restarts from a snapshot has one too.
-func (m *master) ranBeside(successor *pool.Origin, started time.Time) bool {
+func (m *master) ranBeside(successor *protocol.Origin, started time.Time) bool {
 	return m.seen.After(started) || successor.Fed && successor.Predecessor == m.id
 }
 

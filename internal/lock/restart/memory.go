@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // This file remembers which servers are about to evict locks, so that few tries have to read a server's memory.
@@ -19,10 +19,10 @@ type reading struct {
 	policy string // the policy with which the server would evict locks; empty if it grants locks
 }
 
-// verdict returns the policy of r, or [pool.MemoryUnknown] if r is outdated.
+// verdict returns the policy of r, or [protocol.MemoryUnknown] if r is outdated.
 func (r *reading) verdict(now time.Time) string {
 	if !now.Before(r.ends) {
-		return pool.MemoryUnknown
+		return protocol.MemoryUnknown
 	}
 	return r.policy
 }
@@ -37,14 +37,14 @@ func (r *reading) record(policy string, sent time.Time) {
 // readsMemory reports whether the server of s has read its memory. A refusal alone does not show that, because the server also
 // repeats the verdict that the try has sent.
 func (s *Sighting) readsMemory() bool {
-	if s.Look == pool.AnyServer {
+	if s.Look == protocol.AnyServer {
 		return true
 	}
-	return strings.Contains(s.Look, pool.MemoryUnknown) && strings.Contains(s.Look, " "+s.Server+"="+pool.MemoryUnknown)
+	return strings.Contains(s.Look, protocol.MemoryUnknown) && strings.Contains(s.Look, " "+s.Server+"="+protocol.MemoryUnknown)
 }
 
 // GuardedMemory returns what is known about the memory of the server of the guarded locks: the policy with which it would evict
-// them, "" if it grants them, or [pool.MemoryUnknown]. Guarded tries do not look, but a client has only one master for them.
+// them, "" if it grants them, or [protocol.MemoryUnknown]. Guarded tries do not look, but a client has only one master for them.
 func (w *Watch) GuardedMemory(now time.Time) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/message"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A Pause is the error of an acquire on a server that may have lost locks. It matches [pool.ErrQuarantined], and counts as a
@@ -43,11 +43,11 @@ func (p *Pause) Error() string { return p.Word(message.Style{}) }
 
 // Word implements [message.Wording].
 func (p *Pause) Word(s message.Style) string {
-	left := pool.QuarantineLeft(p) // rounded up
+	left := protocol.QuarantineLeft(p) // rounded up
 	if p.Failover {
 		return s.Sprintf("the server has replaced another master and may have lost locks, so calls that can wait pause for another %v", left)
 	}
 	return s.Sprintf("the server has restarted and may have lost locks, so new locks pause for another %v", left)
 }
 
-func (p *Pause) Unwrap() error { return pool.Quarantined(p.Left) }
+func (p *Pause) Unwrap() error { return protocol.Quarantined(p.Left) }

@@ -1,5 +1,5 @@
 // Package restart remembers which servers a Redis client has reached, and decides whether a server may have lost locks that are
-// still valid. It sends nothing, and stores nothing on the servers: see [pool.Request.Look].
+// still valid. It sends nothing, and stores nothing on the servers: see [protocol.Request.Look].
 //
 //	what the client sees                                 who pauses                  for how long
 //	its first server, or a server that tells nothing     no call
@@ -18,7 +18,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 const (
@@ -56,7 +56,7 @@ type Watch struct {
 	mu      sync.Mutex
 	masters []*master
 	first   time.Time // when the first look that has succeeded was sent
-	all     string    // the pool.Request.Look that lists all masters; empty if it must be built again
+	all     string    // the protocol.Request.Look that lists all masters; empty if it must be built again
 	allEnds time.Time // when the first reading in all is outdated; zero if all of them are
 	guarded reading   // see GuardedMemory
 	young   time.Time // until when a server that has no pause is younger than Youth
@@ -66,7 +66,7 @@ type Watch struct {
 	doubted time.Time // until when acquires do not look
 }
 
-// Look returns the [pool.Request.Look] for an acquire of the call c. It is empty if the acquire must not look.
+// Look returns the [protocol.Request.Look] for an acquire of the call c. It is empty if the acquire must not look.
 func (w *Watch) Look(c Call, now time.Time) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -75,7 +75,7 @@ func (w *Watch) Look(c Call, now time.Time) string {
 	case !w.looks(now):
 		return ""
 	case w.masters == nil:
-		return pool.AnyServer
+		return protocol.AnyServer
 	case slices.ContainsFunc(w.masters, pauses):
 		look, _ := list(slices.DeleteFunc(slices.Clone(w.masters), pauses), now)
 		return look
@@ -88,7 +88,7 @@ func (w *Watch) Look(c Call, now time.Time) string {
 // looks reports whether acquires ask who the server is. The caller holds mu.
 func (w *Watch) looks(now time.Time) bool { return !w.blind && !now.Before(w.doubted) }
 
-// list returns the pool.Request.Look that lets the given masters grant a lock, unless they are about to evict it. The result is
+// list returns the protocol.Request.Look that lets the given masters grant a lock, unless they are about to evict it. The result is
 // right until the time ends, or for ever if that is zero.
 func list(masters []*master, now time.Time) (look string, ends time.Time) {
 	ids, verdicts := "-", ""
@@ -98,7 +98,7 @@ func list(masters []*master, now time.Time) (look string, ends time.Time) {
 		if verdict != "" {
 			verdicts += " " + m.id + "=" + verdict
 		}
-		if verdict != pool.MemoryUnknown && (ends.IsZero() || m.memory.ends.Before(ends)) {
+		if verdict != protocol.MemoryUnknown && (ends.IsZero() || m.memory.ends.Before(ends)) {
 			ends = m.memory.ends
 		}
 	}
@@ -107,15 +107,15 @@ func list(masters []*master, now time.Time) (look string, ends time.Time) {
 
 // A Sighting is the answer to an acquire that has looked.
 type Sighting struct {
-	Server string       // see [pool.Answer]
-	Origin *pool.Origin // see [pool.Answer]
-	Policy string       // see [pool.EvictionError]; empty unless the server has refused the acquire for that reason
-	Look   string       // of the acquire
-	Name   string       // of the lock
-	Sent   time.Time    // read before the acquire was sent
-	At     time.Time    // read after the answer has arrived
+	Server string           // see [protocol.Answer]
+	Origin *protocol.Origin // see [protocol.Answer]
+	Policy string           // see [pool.EvictionError]; empty unless the server has refused the acquire for that reason
+	Look   string           // of the acquire
+	Name   string           // of the lock
+	Sent   time.Time        // read before the acquire was sent
+	At     time.Time        // read after the answer has arrived
 
-	Rehashes bool // the client moves names between independent servers: see [pool.Rehasher]
+	Rehashes bool // the client moves names between independent servers: see [protocol.Rehasher]
 }
 
 // Judge records s. It returns a [*Pause] if the server has no vote for the call c, and otherwise nil.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 const (
@@ -20,7 +20,7 @@ var zero = time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
 type look struct {
 	at     float64
 	server string
-	origin pool.Origin
+	origin protocol.Origin
 	name   string
 	took   time.Duration
 }
@@ -39,9 +39,9 @@ func pauseLeft(p *Pause) time.Duration {
 
 func TestWhoPausesForHowLong(t *testing.T) {
 	const s = time.Second
-	first := look{server: "a", origin: pool.Origin{Run: "A", Age: day}, name: "x"}
+	first := look{server: "a", origin: protocol.Origin{Run: "A", Age: day}, name: "x"}
 	again := func(at float64) look { return look{at: at, server: "a", name: "x"} }
-	shard := look{server: "a", origin: pool.Origin{Run: "A", Age: day, Cluster: true}, name: "x"}
+	shard := look{server: "a", origin: protocol.Origin{Run: "A", Age: day, Cluster: true}, name: "x"}
 	for _, test := range []struct {
 		name            string
 		looks           []look
@@ -50,62 +50,62 @@ func TestWhoPausesForHowLong(t *testing.T) {
 		young           bool
 	}{
 		{name: "an old first server", looks: []look{first}},
-		{name: "a young first server", looks: []look{{server: "a", origin: pool.Origin{Run: "A"}}}, young: true},
-		{name: "a young first server with its data", looks: []look{{server: "a", origin: pool.Origin{Run: "A", Loaded: true}}}},
-		{name: "a restart", looks: []look{first, {at: 60, server: "b", origin: pool.Origin{Run: "B", Age: 3 * s}}}, single: 5 * s, patient: 5 * s},
-		{name: "a restart long ago", looks: []look{first, {at: 60, server: "b", origin: pool.Origin{Run: "B", Age: expiry}}}},
-		{name: "a restart at the first look", looks: []look{first, {server: "b", origin: pool.Origin{Run: "B"}}}, single: expiry, patient: expiry},
+		{name: "a young first server", looks: []look{{server: "a", origin: protocol.Origin{Run: "A"}}}, young: true},
+		{name: "a young first server with its data", looks: []look{{server: "a", origin: protocol.Origin{Run: "A", Loaded: true}}}},
+		{name: "a restart", looks: []look{first, {at: 60, server: "b", origin: protocol.Origin{Run: "B", Age: 3 * s}}}, single: 5 * s, patient: 5 * s},
+		{name: "a restart long ago", looks: []look{first, {at: 60, server: "b", origin: protocol.Origin{Run: "B", Age: expiry}}}},
+		{name: "a restart at the first look", looks: []look{first, {server: "b", origin: protocol.Origin{Run: "B"}}}, single: expiry, patient: expiry},
 		{
 			name:   "a restart during a slow answer",
-			looks:  []look{first, {at: 12, server: "a", took: 3 * s}, {at: 13, server: "b", origin: pool.Origin{Run: "B", Age: 2 * s}}},
+			looks:  []look{first, {at: 12, server: "a", took: 3 * s}, {at: 13, server: "b", origin: protocol.Origin{Run: "B", Age: 2 * s}}},
 			single: 6 * s, patient: 6 * s,
 		},
 		{
 			name:   "a snapshot that names its predecessor",
-			looks:  []look{first, {at: 1, server: "b", origin: pool.Origin{Run: "B", Predecessor: "a"}}},
+			looks:  []look{first, {at: 1, server: "b", origin: protocol.Origin{Run: "B", Predecessor: "a"}}},
 			single: expiry, patient: expiry,
 		},
-		{name: "a restart with its data", looks: []look{first, {at: 1, server: "b", origin: pool.Origin{Run: "B", Loaded: true}}}},
+		{name: "a restart with its data", looks: []look{first, {at: 1, server: "b", origin: protocol.Origin{Run: "B", Loaded: true}}}},
 		{
 			name:   "a restart with its data during a pause",
-			looks:  []look{first, {at: 1, server: "b", origin: pool.Origin{Run: "B"}}, {at: 3, server: "c", origin: pool.Origin{Run: "C", Loaded: true}}},
+			looks:  []look{first, {at: 1, server: "b", origin: protocol.Origin{Run: "B"}}, {at: 3, server: "c", origin: protocol.Origin{Run: "C", Loaded: true}}},
 			single: 6 * s, patient: 6 * s,
 		},
-		{name: "a first replica", looks: []look{first, {at: 1, server: "b", origin: pool.Origin{Run: "A", Age: day}}}},
+		{name: "a first replica", looks: []look{first, {at: 1, server: "b", origin: protocol.Origin{Run: "A", Age: day}}}},
 		{
 			name:   "a first replica during a pause",
-			looks:  []look{first, {at: 1, server: "b", origin: pool.Origin{Run: "B"}}, {at: 3, server: "c", origin: pool.Origin{Run: "B", Age: s}}},
+			looks:  []look{first, {at: 1, server: "b", origin: protocol.Origin{Run: "B"}}, {at: 3, server: "c", origin: protocol.Origin{Run: "B", Age: s}}},
 			single: 6 * s, patient: 6 * s,
 		},
-		{name: "a promoted replica", looks: []look{first, {at: 1, server: "b", origin: pool.Origin{Run: "B", Age: day, Predecessor: "a"}}}, patient: 9 * s},
-		{name: "a young promoted replica", looks: []look{first, {at: 1, server: "b", origin: pool.Origin{Run: "B", Predecessor: "a", Fed: true}}}, patient: 9 * s},
+		{name: "a promoted replica", looks: []look{first, {at: 1, server: "b", origin: protocol.Origin{Run: "B", Age: day, Predecessor: "a"}}}, patient: 9 * s},
+		{name: "a young promoted replica", looks: []look{first, {at: 1, server: "b", origin: protocol.Origin{Run: "B", Predecessor: "a", Fed: true}}}, patient: 9 * s},
 		{
 			name:   "a young replica of an unknown master",
-			looks:  []look{first, {at: 1, server: "c", origin: pool.Origin{Run: "C", Predecessor: "b", Fed: true}}},
+			looks:  []look{first, {at: 1, server: "c", origin: protocol.Origin{Run: "C", Predecessor: "b", Fed: true}}},
 			single: expiry, patient: expiry,
 		},
-		{name: "a promoted replica after an idle time", looks: []look{first, {at: 9, server: "b", origin: pool.Origin{Run: "B", Age: day, Predecessor: "a"}}}},
-		{name: "a master that is promoted again", looks: []look{first, {at: 1, server: "c", origin: pool.Origin{Run: "A", Age: day, Predecessor: "b"}}}, patient: 9 * s},
-		{name: "a new replacement", looks: []look{first, again(60), {at: 61, server: "b", origin: pool.Origin{Run: "B", Age: 3 * s}}}, patient: 9 * s},
-		{name: "an old replacement", looks: []look{first, {at: 1, server: "b", origin: pool.Origin{Run: "B", Age: day}, name: "x"}}, patient: 9 * s},
-		{name: "another shard behind a proxy", looks: []look{first, {at: 1, server: "b", origin: pool.Origin{Run: "B", Age: day}}}},
+		{name: "a promoted replica after an idle time", looks: []look{first, {at: 9, server: "b", origin: protocol.Origin{Run: "B", Age: day, Predecessor: "a"}}}},
+		{name: "a master that is promoted again", looks: []look{first, {at: 1, server: "c", origin: protocol.Origin{Run: "A", Age: day, Predecessor: "b"}}}, patient: 9 * s},
+		{name: "a new replacement", looks: []look{first, again(60), {at: 61, server: "b", origin: protocol.Origin{Run: "B", Age: 3 * s}}}, patient: 9 * s},
+		{name: "an old replacement", looks: []look{first, {at: 1, server: "b", origin: protocol.Origin{Run: "B", Age: day}, name: "x"}}, patient: 9 * s},
+		{name: "another shard behind a proxy", looks: []look{first, {at: 1, server: "b", origin: protocol.Origin{Run: "B", Age: day}}}},
 		{
 			name: "a restart of one shard behind a proxy",
 			looks: []look{
-				first, {at: 1, server: "b", origin: pool.Origin{Run: "B", Age: day}, name: "y"},
-				again(60), {at: 61, server: "c", origin: pool.Origin{Run: "C", Age: 3 * s}},
+				first, {at: 1, server: "b", origin: protocol.Origin{Run: "B", Age: day}, name: "y"},
+				again(60), {at: 61, server: "c", origin: protocol.Origin{Run: "C", Age: 3 * s}},
 			},
 			single: 5 * s, patient: 5 * s,
 		},
-		{name: "a moved slot", looks: []look{shard, {at: 1, server: "b", origin: pool.Origin{Run: "B", Age: day, Cluster: true}, name: "x"}}},
+		{name: "a moved slot", looks: []look{shard, {at: 1, server: "b", origin: protocol.Origin{Run: "B", Age: day, Cluster: true}, name: "x"}}},
 		{
 			name:   "a restart of another shard",
-			looks:  []look{shard, again(60), {at: 61, server: "b", origin: pool.Origin{Run: "B", Age: 3 * s, Cluster: true}}},
+			looks:  []look{shard, again(60), {at: 61, server: "b", origin: protocol.Origin{Run: "B", Age: 3 * s, Cluster: true}}},
 			single: 5 * s, patient: 5 * s,
 		},
-		{name: "the shard beside a restart", looks: []look{shard, {at: 60, server: "b", origin: pool.Origin{Run: "B", Cluster: true}}, again(61)}},
-		{name: "a fresh Ring", looks: []look{first, {at: 0.1, server: "b", origin: pool.Origin{Run: "B"}}}, rehashes: true, young: true},
-		{name: "a restart in a Ring", looks: []look{first, {at: 60, server: "b", origin: pool.Origin{Run: "B"}}}, rehashes: true, single: expiry, patient: expiry},
+		{name: "the shard beside a restart", looks: []look{shard, {at: 60, server: "b", origin: protocol.Origin{Run: "B", Cluster: true}}, again(61)}},
+		{name: "a fresh Ring", looks: []look{first, {at: 0.1, server: "b", origin: protocol.Origin{Run: "B"}}}, rehashes: true, young: true},
+		{name: "a restart in a Ring", looks: []look{first, {at: 60, server: "b", origin: protocol.Origin{Run: "B"}}}, rehashes: true, single: expiry, patient: expiry},
 	} {
 		for patience, want := range map[time.Duration]time.Duration{0: test.single, 18*s - 1: test.single, 18 * s: test.patient} {
 			var w Watch
@@ -121,7 +121,7 @@ func TestWhoPausesForHowLong(t *testing.T) {
 			if got := pauseLeft(pause); got != want {
 				t.Errorf("%s, with a patience of %v: got a pause of %v, want %v", test.name, patience, got, want)
 			}
-			next := pool.Request{Look: w.Look(call, seen.At)}
+			next := protocol.Request{Look: w.Look(call, seen.At)}
 			if next.Lists(seen.Server) != (want == 0) {
 				t.Errorf("%s, with a patience of %v: the next look is %q during a pause of %v", test.name, patience, next.Look, want)
 			}
@@ -138,7 +138,7 @@ func TestGoneMastersAreForgotten(t *testing.T) {
 	var seen Sighting
 	for i := range 1000 {
 		id := fmt.Sprint("id", i)
-		seen = look{at: float64(600 * i), server: id, origin: pool.Origin{Run: id}}.sighting()
+		seen = look{at: float64(600 * i), server: id, origin: protocol.Origin{Run: id}}.sighting()
 		w.Judge(seen, call)
 	}
 	words := w.Look(call, seen.At.Add(expiry))

@@ -6,8 +6,8 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/scope"
-	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -26,7 +26,7 @@ func (ns *Nodes) Abort(ctx context.Context, c *Claim, q request.Spec, acquired *
 	for i, err := range acquired.Errs {
 		failsSlowly := err != nil && acquired.Contended() && ns.All[i].SlowFailure() != nil // the split vote must not wait for that
 		if (request.Unanswered(err) || failsSlowly) && !t.Counted(i) {                      // the node will not answer the release either
-			t.count(i, pool.Answer{}, err)
+			t.count(i, protocol.Answer{}, err)
 		}
 	}
 	r.WaitForRemaining(ctx, &t, until)

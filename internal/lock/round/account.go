@@ -8,7 +8,7 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/ledger"
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/request"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -86,7 +86,7 @@ func (c *Claim) Inherit() {
 
 // Booked records that the only node has granted the booking of the acquire q, and returns that grant as an answer to q.
 func (ns *Nodes) Booked(c *Claim, q *request.Spec) Tally {
-	a := pool.Answer{State: pool.Yes, Place: pool.Joined, Owner: c.Value}
+	a := protocol.Answer{State: protocol.Yes, Place: protocol.Joined, Owner: c.Value}
 	c.update(0, func(l ledger.Ledger) ledger.Ledger { return l.After(q, a, nil) })
 	t := ns.newTally(&q.Request)
 	t.count(0, a, nil)

@@ -3,7 +3,7 @@ package round
 import (
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -51,7 +51,7 @@ func (r *Round) askAgain(t *Tally) {
 // countAgain replaces the earlier answer of a node by a, which is the result of askAgain. A node that fails keeps its earlier
 // answer, and is not asked again.
 func (r *Round) countAgain(t *Tally, a nodeAnswer) {
-	if a.err != nil || (a.State != pool.Yes && a.State != pool.Other) {
+	if a.err != nil || (a.State != protocol.Yes && a.State != protocol.Other) {
 		return
 	}
 	r.askedAgain &^= 1 << a.node

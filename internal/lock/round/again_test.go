@@ -9,7 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // askAgainAfter is how long a try with the default expiry waits for a casting vote before it asks the other nodes again.
@@ -22,7 +22,7 @@ func lateRelease(w *locktest.World, d time.Duration) {
 		faulty.Hang()
 	}
 	for _, node := range w.Nodes[1:majority] {
-		_, err := node.Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: "another", Expiry: d})
+		_, err := node.Ask(w.Context(), protocol.Request{Op: protocol.Acquire, Name: locktest.Name, Value: "another", Expiry: d})
 		w.Must(err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/restart"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -51,7 +52,7 @@ func (r *Round) pauseEndsWait(t *Tally) bool {
 func (r *Round) stopWaiting(t *Tally) {
 	for i := range r.nodes.All {
 		if !t.Counted(i) {
-			t.count(i, pool.Answer{}, errNotAwaited)
+			t.count(i, protocol.Answer{}, errNotAwaited)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/redlatch/redlatch/internal/health"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/message"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -28,13 +28,13 @@ var (
 // guard, the node's vote does not count for that client either.
 //
 // Exclusion: a node that has not checked the restart guard may have lost the key of another holder.
-func noVote(req *pool.Request, a pool.Answer) error {
+func noVote(req *protocol.Request, a protocol.Answer) error {
 	switch {
-	case a.State != pool.Yes:
+	case a.State != protocol.Yes:
 		return nil
-	case req.Op == pool.Release && req.RetainAs != "" && !a.Retained && time.Until(req.RetainUntil) >= time.Millisecond:
+	case req.Op == protocol.Release && req.RetainAs != "" && !a.Retained && time.Until(req.RetainUntil) >= time.Millisecond:
 		return errNoRetain
-	case req.Op != pool.Acquire:
+	case req.Op != protocol.Acquire:
 		return nil
 	case req.Fenced && a.Fence == 0:
 		return errNoFence
@@ -86,7 +86,7 @@ func (ns *Nodes) RaiseFence(ctx context.Context, c *Claim, q request.Spec, t *Ta
 			raised.Ended = true
 			second.countSilent(ctx, &raised)
 		case a.round == second:
-			if a.State == pool.Yes && a.Fence < q.Fence {
+			if a.State == protocol.Yes && a.Fence < q.Fence {
 				a.err = errNotRaised
 			}
 			raised.count(a.node, a.Answer, a.err)
@@ -123,7 +123,7 @@ func (t *Tally) countLate(a nodeAnswer) {
 		return
 	}
 	if timeout := max(a.round.q.Limits.Timeout, a.round.q.QuorumTimeout); time.Since(a.round.start) >= timeout {
-		a.Answer, a.err = pool.Answer{}, pool.NoAnswer(timeout)
+		a.Answer, a.err = protocol.Answer{}, protocol.NoAnswer(timeout)
 	}
 	t.count(a.node, a.Answer, a.err)
 }
@@ -134,6 +134,6 @@ func (r *Round) sendToSkipped(i int, t *Tally) {
 	t.Unknown &^= 1 << i
 	t.Errs[i], t.Verdict = nil, t.rule.Judge(t.Votes)
 	if err := r.enqueue(i, &r.q); err != nil {
-		t.count(i, pool.Answer{}, err)
+		t.count(i, protocol.Answer{}, err)
 	}
 }

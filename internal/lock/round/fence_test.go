@@ -10,7 +10,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // Each holder receives a greater fencing token than the previous holder, even in another process.
@@ -80,10 +80,10 @@ func TestFencingTokenCostsNoSecondRound(t *testing.T) {
 			}
 			for i, faulty := range w.Faulty {
 				for _, req := range faulty.Requests() {
-					if req.Op != pool.Acquire && req.Op != pool.Release {
+					if req.Op != protocol.Acquire && req.Op != protocol.Release {
 						w.Errorf("node %d received %v, want only acquires and releases", i, req.Op)
 					}
-					if want := req.Op == pool.Acquire && len(options) > 0; req.Fenced != want || req.Fence != 0 {
+					if want := req.Op == protocol.Acquire && len(options) > 0; req.Fenced != want || req.Fence != 0 {
 						w.Errorf("node %d, %v: got Fenced = %v, want %v; got Fence = %d, want 0", i, req.Op, req.Fenced, want, req.Fence)
 					}
 				}
@@ -210,7 +210,7 @@ func TestExtendCarriesTheFencingToken(t *testing.T) {
 		w.Must(m.Unlock(w.Context()))
 		synctest.Wait()
 		for i, node := range w.Nodes { // the clock has not advanced, so the token comes from the counter
-			a, _ := node.Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: "v", Expiry: time.Second, Fenced: true})
+			a, _ := node.Ask(context.Background(), protocol.Request{Op: protocol.Acquire, Name: locktest.Name, Value: "v", Expiry: time.Second, Fenced: true})
 			if a.Fence != last+1 {
 				w.Errorf("node %d issues the token %d next, want %d", i, a.Fence, last+1)
 			}

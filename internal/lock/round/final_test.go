@@ -7,7 +7,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // An unanswered acquire is a reason to repeat a release. But the repetition could reach a promoted replica, so only a
@@ -27,7 +27,7 @@ func TestConfirmedReleaseIsRepeatedOnlyWithTheGuard(t *testing.T) {
 				w.TakeSent(0)
 				w.Must(g.Unlock(w.Context()))
 				time.Sleep(time.Minute)
-				if sent := w.TakeSent(0); slices.Equal(sent, []pool.Op{pool.Release}) != (guard == 0) {
+				if sent := w.TakeSent(0); slices.Equal(sent, []protocol.Op{protocol.Release}) != (guard == 0) {
 					w.Errorf("%s driver, guard %v: sent %v", name, guard, sent)
 				}
 			})
@@ -45,7 +45,7 @@ func TestNoReleaseOfAnEarlierTryFollowsTheFinalOne(t *testing.T) {
 		w.TakeSent(0)
 		w.Must(m.Unlock(w.Context()))
 		time.Sleep(time.Minute)
-		if got := w.TakeSent(0); !slices.Equal(got, []pool.Op{pool.Release}) {
+		if got := w.TakeSent(0); !slices.Equal(got, []protocol.Op{protocol.Release}) {
 			w.Errorf("node 0 received %v, want one release", got)
 		}
 	})

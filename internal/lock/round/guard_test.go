@@ -8,18 +8,19 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // quarantine returns an alter function that simulates the restart guard. If f returns true for a node, the node grants
 // no locks, as after a restart.
 func quarantine(f func(i int) bool) alter {
-	return func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
-		if req.Op == pool.Acquire && req.Guard > 0 && f(i) {
-			return pool.Answer{}, &pool.ServerError{Message: "QUARANTINE", Err: pool.ErrQuarantined}
+	return func(i int, req protocol.Request, ask func() (protocol.Answer, error)) (protocol.Answer, error) {
+		if req.Op == protocol.Acquire && req.Guard > 0 && f(i) {
+			return protocol.Answer{}, &pool.ServerError{Message: "QUARANTINE", Err: pool.ErrQuarantined}
 		}
 		a, err := ask()
-		a.Guarded = req.Guard > 0 && a.State == pool.Yes
+		a.Guarded = req.Guard > 0 && a.State == protocol.Yes
 		return a, err
 	}
 }
@@ -43,7 +44,7 @@ func TestAcquiresCarryTheGuard(t *testing.T) {
 		for i, faulty := range w.Faulty {
 			for _, req := range faulty.Requests() {
 				want := time.Duration(0)
-				if req.Op == pool.Acquire {
+				if req.Op == protocol.Acquire {
 					want = d
 				}
 				if req.Guard != want {
@@ -111,7 +112,7 @@ func TestKeyRestoredWithoutGuardIsNotAVote(t *testing.T) {
 		m := l.NewMutex(locktest.Name, redlatch.WithRestartGuard(locktest.Expiry), locktest.WithSetNXOnExtend())
 		w.Must(m.Lock(w.Context()))
 		synctest.Wait()
-		w.Nodes[2].Ask(t.Context(), pool.Request{Op: pool.Release, Name: locktest.Name, Value: m.Value()})
+		w.Nodes[2].Ask(t.Context(), protocol.Request{Op: protocol.Release, Name: locktest.Name, Value: m.Value()})
 		w.Faulty[1].Refuse(locktest.ErrDown)
 		w.WantErr(m.Extend(w.Context()), redlatch.ErrNoQuorum, locktest.ErrDown)
 		w.Faulty[1].Refuse(nil)
@@ -135,17 +136,17 @@ func TestForgottenVoteIsNotReplaced(t *testing.T) {
 				options = append(options, locktest.Unrenewed, redlatch.WithRestartGuard(locktest.Expiry))
 				start := time.Now()
 				restarted := start.Add(locktest.Validity - 200*time.Millisecond)
-				first := altered(w, func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
+				first := altered(w, func(i int, req protocol.Request, ask func() (protocol.Answer, error)) (protocol.Answer, error) {
 					switch now := time.Now(); {
-					case i == c && req.Op == pool.Acquire && now.Equal(start), i == a && !now.Before(restarted):
-						return pool.Answer{}, pool.NotSent(locktest.ErrDown)
-					case i == c && req.Op == pool.Acquire && delay:
+					case i == c && req.Op == protocol.Acquire && now.Equal(start), i == a && !now.Before(restarted):
+						return protocol.Answer{}, protocol.NotSent(locktest.ErrDown)
+					case i == c && req.Op == protocol.Acquire && delay:
 						time.Sleep(restarted.Sub(now) + time.Microsecond)
 					}
 					return ask()
 				}).NewMutex(locktest.Name, options...)
-				second := altered(w, func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
-					if i == a && req.Op == pool.Acquire {
+				second := altered(w, func(i int, req protocol.Request, ask func() (protocol.Answer, error)) (protocol.Answer, error) {
+					if i == a && req.Op == protocol.Acquire {
 						time.Sleep(time.Until(start.Add(locktest.Expiry + 10*time.Millisecond)))
 					}
 					return ask()

@@ -7,23 +7,24 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // An alter function handles a request to node i, and returns the answer that the client receives. The ask callback
 // forwards the request to the node.
-type alter func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error)
+type alter func(i int, req protocol.Request, ask func() (protocol.Answer, error)) (protocol.Answer, error)
 
 // altered returns a Locker that uses the nodes of w, and passes each request to f. If a request asks for a fencing
 // token, the last node answers first. After setDifferentCounters, this node also issues the greatest token.
 func altered(w *locktest.World, f alter) *redlatch.Locker {
 	var pools []pool.Pool
 	for i, faulty := range w.Faulty {
-		pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+		pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 			if req.Fenced {
 				time.Sleep(time.Duration(len(w.Nodes)-i) * time.Microsecond)
 			}
-			return f(i, req, func() (pool.Answer, error) { return faulty.Ask(ctx, req) })
+			return f(i, req, func() (protocol.Answer, error) { return faulty.Ask(ctx, req) })
 		}))
 	}
 	return redlatch.New(pools...)
@@ -32,7 +33,7 @@ func altered(w *locktest.World, f alter) *redlatch.Locker {
 // withoutSupport returns an alter function that disables fencing tokens and the restart guard on the nodes for which f
 // returns true.
 func withoutSupport(f func(i int) bool) alter {
-	return func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
+	return func(i int, req protocol.Request, ask func() (protocol.Answer, error)) (protocol.Answer, error) {
 		a, err := ask()
 		if f(i) {
 			a.Fence, a.Guarded = 0, false
@@ -76,11 +77,11 @@ func lockAndUnlock(w *locktest.World, m *redlatch.Mutex) uint64 {
 // setCounter makes node i issue only fencing tokens above the given one.
 func setCounter(w *locktest.World, i int, last uint64) {
 	w.Helper()
-	req := pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: "counts", Expiry: time.Second, Fence: last}
-	if a, err := w.Nodes[i].Ask(context.Background(), req); err != nil || a.State != pool.Yes {
+	req := protocol.Request{Op: protocol.Acquire, Name: locktest.Name, Value: "counts", Expiry: time.Second, Fence: last}
+	if a, err := w.Nodes[i].Ask(context.Background(), req); err != nil || a.State != protocol.Yes {
 		w.Fatalf("node %d: %v, %v", i, a.State, err)
 	}
-	req.Op = pool.Release
+	req.Op = protocol.Release
 	w.Nodes[i].Ask(context.Background(), req)
 }
 

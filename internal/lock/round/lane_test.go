@@ -9,6 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -127,7 +128,7 @@ func TestSlowNodeReceivesTheLatestRequest(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Take(w.All()...)
 		start := time.Now()
-		l := altered(w, func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
+		l := altered(w, func(i int, req protocol.Request, ask func() (protocol.Answer, error)) (protocol.Answer, error) {
 			if i == 2 && req.Wait {
 				if age := time.Since(start) - req.Waited; age > 100*time.Millisecond { // the client asks every 50 ms
 					t.Errorf("node 2 received a request that is %v old, want at most 100ms", age)
@@ -149,7 +150,7 @@ func TestCommandsOutliveTheContext(t *testing.T) {
 		ctx, cancel := context.WithCancel(context.WithValue(context.Background(), key{}, "trace"))
 		var pools []pool.Pool
 		for _, node := range w.Nodes {
-			pools = append(pools, locktest.PoolFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			pools = append(pools, locktest.PoolFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 				ctx.Value(key{})
 				cancel()
 				time.Sleep(locktest.NodeTimeout / 2)

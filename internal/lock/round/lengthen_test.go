@@ -10,9 +10,10 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 var recurringValue = locktest.WithGenValueFunc(func() (string, error) { return "worker", nil })
@@ -24,10 +25,10 @@ func wantEqualKeys(w *locktest.World) {
 		w.Error("node 0 has no key")
 	}
 	for name, value := range w.Nodes[0].Keys() {
-		check := pool.Request{Op: pool.Check, Name: name, Value: value}
+		check := protocol.Request{Op: protocol.Check, Name: name, Value: value}
 		want, _ := w.Nodes[0].Ask(w.Context(), check)
 		got, _ := w.Nodes[2].Ask(w.Context(), check)
-		if got.State != pool.Yes || (got.TTL-want.TTL).Abs() > time.Millisecond {
+		if got.State != protocol.Yes || (got.TTL-want.TTL).Abs() > time.Millisecond {
 			w.Errorf("node 2 has answered %v with the time to live %v, want %v with %v", got.State, got.TTL, want.State, want.TTL)
 		}
 	}
@@ -102,7 +103,7 @@ func TestKeyWithARecurringValueIsOnlyReplaced(t *testing.T) {
 }
 
 // A queuingPool stands for a client in which commands wait for a connection.
-type queuingPool struct{ *pooltest.Faulty }
+type queuingPool struct{ *protocoltest.Faulty }
 
 func (queuingPool) Traits() traits.Traits { return traits.Traits{Waits: true} }
 
@@ -126,10 +127,10 @@ func TestSlowNodeReceivesEachExtensionOfARecurringValue(t *testing.T) {
 	})
 }
 
-// An olderPool ignores pool.Request.Lengthen.
+// An olderPool ignores protocol.Request.Lengthen.
 type olderPool struct{ pool.Pool }
 
-func (p olderPool) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (p olderPool) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	req.Lengthen = false
 	return p.Pool.Ask(ctx, req)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -216,12 +217,12 @@ func TestReconnectedNodeDecidesASplitVote(t *testing.T) {
 func failSlowly(w *locktest.World, err error) (dead *atomic.Bool) {
 	dead = new(atomic.Bool)
 	dead.Store(true)
-	retrying := func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	retrying := func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 		if !dead.Load() {
 			return w.Faulty[2].Ask(ctx, req)
 		}
 		time.Sleep(100 * time.Millisecond)
-		return pool.Answer{}, err
+		return protocol.Answer{}, err
 	}
 	w.Locker = redlatch.New(w.Faulty[0], w.Faulty[1], locktest.BoundedFunc(retrying))
 	w.Must(w.Locker.NewMutex("other").Lock(w.Context()))
@@ -232,7 +233,7 @@ func failSlowly(w *locktest.World, err error) (dead *atomic.Bool) {
 // The pools of redsync do not tell that nothing was sent.
 func TestNodeThatFailsSlowlyHoldsUpNoSplitVote(t *testing.T) {
 	loading := &pool.ServerError{Message: "LOADING Redis is loading the dataset in memory"}
-	for _, failure := range []error{pool.NotSent(locktest.ErrDown), locktest.ErrDown, pool.ErrClosed, loading} {
+	for _, failure := range []error{protocol.NotSent(locktest.ErrDown), locktest.ErrDown, pool.ErrClosed, loading} {
 		locktest.Run(t, 3, func(w *locktest.World) {
 			failSlowly(w, failure)
 			w.Take(0)
@@ -257,7 +258,7 @@ func TestSlowRefusalOfOneLockSkipsNoNode(t *testing.T) {
 // The first request skips node 2, and its probe shows that the node works again.
 func TestRestartedNodeDecidesASplitVote(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
-		dead := failSlowly(w, pool.NotSent(locktest.ErrDown))
+		dead := failSlowly(w, protocol.NotSent(locktest.ErrDown))
 		dead.Store(false)
 		w.Faulty[1].Delay(0, time.Millisecond)
 		w.Faulty[2].Delay(2*time.Millisecond, 2*time.Millisecond)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // Node 2 is so slow that it counts as unresponsive. Then node 1 fails, at once or silently.
@@ -50,7 +50,7 @@ func TestSplitVoteDoesNotWaitForAHungMinority(t *testing.T) {
 		ctx, cancel := context.WithTimeout(w.Context(), time.Second)
 		defer cancel()
 		w.WantErr(w.NewMutex().Lock(ctx), context.DeadlineExceeded)
-		if got := w.TakeSent(last); slices.Contains(got, pool.Acquire) {
+		if got := w.TakeSent(last); slices.Contains(got, protocol.Acquire) {
 			w.Errorf("the hung node received %v from a call with further tries, want no acquire", got)
 		}
 	})
@@ -84,7 +84,7 @@ func TestTakenLockIsNotRequestedFromAHungNode(t *testing.T) {
 		w.TakeSent(2)
 		w.Faulty[1].Delay(0, time.Millisecond)
 		w.WantDuration(time.Millisecond, func() { w.WantErr(w.NewMutex().TryLock(w.Context()), redlatch.ErrTaken) })
-		if got := w.TakeSent(2); slices.Contains(got, pool.Acquire) {
+		if got := w.TakeSent(2); slices.Contains(got, protocol.Acquire) {
 			w.Errorf("the hung node received %v, want no acquire", got)
 		}
 	})

@@ -8,8 +8,8 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/tasks"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/scope"
-	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -151,5 +151,5 @@ type Owner interface {
 	Valid() bool
 
 	// Observe receives the result of op on node i. The error is nil if the node has served the request.
-	Observe(ctx context.Context, i int, op pool.Op, err error)
+	Observe(ctx context.Context, i int, op protocol.Op, err error)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -76,7 +77,7 @@ func testRaise(w *locktest.World, pattern, levels int, first, second quorum.Set)
 	for i, faulty := range w.Faulty {
 		var tokens []uint64
 		for _, req := range faulty.Requests() {
-			if req.Op == pool.Extend {
+			if req.Op == protocol.Extend {
 				tokens = append(tokens, req.Fence)
 			}
 		}
@@ -132,28 +133,28 @@ var raiseFaults = map[string]struct {
 	match error
 	known bool // the nodes have received the token, so the next Lock succeeds
 }{
-	"lost": {func(_ int, req pool.Request, _ func() (pool.Answer, error)) (pool.Answer, error) {
+	"lost": {func(_ int, req protocol.Request, _ func() (protocol.Answer, error)) (protocol.Answer, error) {
 		time.Sleep(req.Timeout)
-		return pool.Answer{}, pool.NoAnswer(req.Timeout)
+		return protocol.Answer{}, protocol.NoAnswer(req.Timeout)
 	}, pool.ErrNoAnswer, false},
-	"unanswered": {func(_ int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
+	"unanswered": {func(_ int, req protocol.Request, ask func() (protocol.Answer, error)) (protocol.Answer, error) {
 		ask()
 		time.Sleep(req.Timeout)
-		return pool.Answer{}, pool.NoAnswer(req.Timeout)
+		return protocol.Answer{}, protocol.NoAnswer(req.Timeout)
 	}, pool.ErrNoAnswer, true},
-	"late": {func(_ int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
+	"late": {func(_ int, req protocol.Request, ask func() (protocol.Answer, error)) (protocol.Answer, error) {
 		time.AfterFunc(req.Timeout+time.Second, func() { ask() })
 		time.Sleep(req.Timeout)
-		return pool.Answer{}, pool.NoAnswer(req.Timeout)
+		return protocol.Answer{}, protocol.NoAnswer(req.Timeout)
 	}, pool.ErrNoAnswer, false},
-	"refused": {func(int, pool.Request, func() (pool.Answer, error)) (pool.Answer, error) {
-		return pool.Answer{}, errRefused
+	"refused": {func(int, protocol.Request, func() (protocol.Answer, error)) (protocol.Answer, error) {
+		return protocol.Answer{}, errRefused
 	}, errRefused, false},
-	"not sent": {func(int, pool.Request, func() (pool.Answer, error)) (pool.Answer, error) {
-		return pool.Answer{}, pool.NotSent(locktest.ErrDown)
+	"not sent": {func(int, protocol.Request, func() (protocol.Answer, error)) (protocol.Answer, error) {
+		return protocol.Answer{}, protocol.NotSent(locktest.ErrDown)
 	}, locktest.ErrDown, false},
-	"the key is gone": {func(int, pool.Request, func() (pool.Answer, error)) (pool.Answer, error) {
-		return pool.Answer{State: pool.Absent}, nil
+	"the key is gone": {func(int, protocol.Request, func() (protocol.Answer, error)) (protocol.Answer, error) {
+		return protocol.Answer{State: protocol.Absent}, nil
 	}, dropin.ErrAbsent, false},
 }
 
@@ -166,8 +167,8 @@ func TestLockFailsIfItsTokenIsNotRaised(t *testing.T) {
 				setDifferentCounters(w)
 				var failing atomic.Bool
 				failing.Store(true)
-				l := altered(w, func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
-					if req.Op == pool.Extend && failing.Load() {
+				l := altered(w, func(i int, req protocol.Request, ask func() (protocol.Answer, error)) (protocol.Answer, error) {
+					if req.Op == protocol.Extend && failing.Load() {
 						return fault.f(i, req, ask)
 					}
 					return ask()
@@ -213,9 +214,9 @@ func TestTokenIsRaisedOnAQuorum(t *testing.T) {
 				w.Faulty[i].Refuse(locktest.ErrDown)
 			}
 		}
-		l := altered(w, func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
-			if req.Op == pool.Extend && i == 0 {
-				return pool.Answer{}, errRefused
+		l := altered(w, func(i int, req protocol.Request, ask func() (protocol.Answer, error)) (protocol.Answer, error) {
+			if req.Op == protocol.Extend && i == 0 {
+				return protocol.Answer{}, errRefused
 			}
 			return ask()
 		})
@@ -240,13 +241,13 @@ func TestTokenIsRaisedOnALateNode(t *testing.T) {
 			for i, count := range counts {
 				setCounter(w, i, tokenAhead(count))
 			}
-			l := altered(w, func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
+			l := altered(w, func(i int, req protocol.Request, ask func() (protocol.Answer, error)) (protocol.Answer, error) {
 				switch {
-				case i == 2 && req.Op == pool.Acquire:
+				case i == 2 && req.Op == protocol.Acquire:
 					time.Sleep(5 * time.Millisecond)
-				case i < 2 && req.Op == pool.Extend:
+				case i < 2 && req.Op == protocol.Extend:
 					time.Sleep(req.Timeout)
-					return pool.Answer{}, pool.NoAnswer(req.Timeout)
+					return protocol.Answer{}, protocol.NoAnswer(req.Timeout)
 				}
 				return ask()
 			})
@@ -272,8 +273,8 @@ func TestContextEndsWhileATokenIsRaised(t *testing.T) {
 	locktest.RunEach(t, []int{2, 3}, func(w *locktest.World) {
 		for _, lock := range []func(*redlatch.Mutex, context.Context) error{(*redlatch.Mutex).TryLock, (*redlatch.Mutex).Lock} {
 			setDifferentCounters(w)
-			l := altered(w, func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
-				if req.Op == pool.Extend {
+			l := altered(w, func(i int, req protocol.Request, ask func() (protocol.Answer, error)) (protocol.Answer, error) {
+				if req.Op == protocol.Extend {
 					time.Sleep(200 * time.Millisecond)
 				}
 				return ask()
@@ -292,7 +293,7 @@ func TestContextEndsWhileATokenIsRaised(t *testing.T) {
 func TestRaisingATokenTakesTooLong(t *testing.T) {
 	locktest.RunEach(t, []int{2, 3}, func(w *locktest.World) {
 		setDifferentCounters(w)
-		l := altered(w, func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
+		l := altered(w, func(i int, req protocol.Request, ask func() (protocol.Answer, error)) (protocol.Answer, error) {
 			time.Sleep(600 * time.Millisecond)
 			return ask()
 		})
@@ -313,11 +314,11 @@ func TestRaisingATokenSetsNoKey(t *testing.T) {
 	locktest.RunEach(t, []int{2, 3}, func(w *locktest.World) {
 		setDifferentCounters(w)
 		var acquired atomic.Int32
-		l := altered(w, func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
+		l := altered(w, func(i int, req protocol.Request, ask func() (protocol.Answer, error)) (protocol.Answer, error) {
 			switch req.Op {
-			case pool.Acquire:
+			case protocol.Acquire:
 				acquired.Add(1)
-			case pool.Extend:
+			case protocol.Extend:
 				w.Nodes[i].Clear()
 			}
 			return ask()
@@ -338,9 +339,9 @@ func TestExtendedAndNotRaised(t *testing.T) {
 	for refusing, want := range map[int]error{1: nil, 2: redlatch.ErrNoQuorum} {
 		locktest.Run(t, 3, func(w *locktest.World) {
 			setDifferentCounters(w)
-			l := altered(w, func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
+			l := altered(w, func(i int, req protocol.Request, ask func() (protocol.Answer, error)) (protocol.Answer, error) {
 				a, err := ask()
-				if req.Op == pool.Extend && i < refusing {
+				if req.Op == protocol.Extend && i < refusing {
 					a.Fence = 0
 				}
 				return a, err

@@ -10,9 +10,10 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // If Lock fails, it leaves no keys on the nodes that have granted the lock.
@@ -83,12 +84,12 @@ func TestRefusedAcquireIsReleasedOnce(t *testing.T) {
 			var releases atomic.Int64
 			var pools []pool.Pool
 			for range n {
-				pools = append(pools, locktest.BoundedFunc(func(_ context.Context, req pool.Request) (pool.Answer, error) {
-					if req.Op == pool.Acquire {
-						return pool.Answer{}, &pool.ServerError{Message: "upstream failure"}
+				pools = append(pools, locktest.BoundedFunc(func(_ context.Context, req protocol.Request) (protocol.Answer, error) {
+					if req.Op == protocol.Acquire {
+						return protocol.Answer{}, &pool.ServerError{Message: "upstream failure"}
 					}
 					releases.Add(1)
-					return pool.Answer{State: pool.Absent}, nil
+					return protocol.Answer{State: protocol.Absent}, nil
 				}))
 			}
 			err := redlatch.New(pools...).NewMutex(locktest.Name).TryLock(t.Context())
@@ -106,9 +107,9 @@ func TestRefusedAcquireIsReleasedOnce(t *testing.T) {
 
 // If Lock fails, it does not wait for nodes that are much slower than the others.
 func TestFailedLockDoesNotWaitForSlowNodes(t *testing.T) {
-	for fault, inject := range map[string]func(*pooltest.Faulty){
-		"slow":         func(f *pooltest.Faulty) { f.Delay(0, 300*time.Millisecond) },
-		"unresponsive": (*pooltest.Faulty).Hang,
+	for fault, inject := range map[string]func(*protocoltest.Faulty){
+		"slow":         func(f *protocoltest.Faulty) { f.Delay(0, 300*time.Millisecond) },
+		"unresponsive": (*protocoltest.Faulty).Hang,
 	} {
 		t.Run(fault, func(t *testing.T) {
 			locktest.Run(t, 3, func(w *locktest.World) {
@@ -145,8 +146,8 @@ func TestReleaseSentTwice(t *testing.T) {
 			var pools []pool.Pool
 			for range n {
 				node := memory.New()
-				pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
-					if req.Op == pool.Release {
+				pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+					if req.Op == protocol.Release {
 						node.Ask(ctx, req)
 						a, err := node.Ask(ctx, req)
 						a.Resent = true

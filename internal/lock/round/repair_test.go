@@ -8,8 +8,9 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // Extend sets the key on nodes that have missed the acquire. These nodes can vote for later extensions.
@@ -119,7 +120,7 @@ func TestRefusedRepairIsNotReleased(t *testing.T) {
 		time.Sleep(time.Second)
 		w.Must(m.Unlock(w.Context()))
 		w.WantKeys("", "", "another")
-		if got := w.TakeSent(2); slices.Contains(got, pool.Release) {
+		if got := w.TakeSent(2); slices.Contains(got, protocol.Release) {
 			w.Errorf("node 2 received %v, want no release", got)
 		}
 	})
@@ -180,9 +181,9 @@ func TestSetNXOnExtend(t *testing.T) {
 // If Extend has set a lost key again because of WithSetNXOnExtend, Unlock releases this key. This also applies if the
 // node's reply to Extend was lost.
 func TestSetNXOnExtendIsReleased(t *testing.T) {
-	for answer, inject := range map[string]func(*pooltest.Faulty){
-		"answered": func(*pooltest.Faulty) {},
-		"lost":     func(f *pooltest.Faulty) { f.LoseReplies(1) },
+	for answer, inject := range map[string]func(*protocoltest.Faulty){
+		"answered": func(*protocoltest.Faulty) {},
+		"lost":     func(f *protocoltest.Faulty) { f.LoseReplies(1) },
 	} {
 		t.Run(answer, func(t *testing.T) {
 			locktest.Run(t, 3, func(w *locktest.World) {

@@ -6,17 +6,17 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/request"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
 // restores reports whether the request q sets the key again after the answer a. It does not if the expiry is unknown.
-func (c *Claim) restores(q *request.Spec, a pool.Answer) bool {
-	return q.Restore && a.State == pool.Absent && c.Owner.Holds() && c.Owner.Valid()
+func (c *Claim) restores(q *request.Spec, a protocol.Answer) bool {
+	return q.Restore && a.State == protocol.Absent && c.Owner.Holds() && c.Owner.Valid()
 }
 
 // restore sets the key again after the extension q, which began at the given time, has not found it.
-func (c *Claim) restore(ctx context.Context, n *node.Node, q *request.Spec, start time.Time) (pool.Answer, error) {
+func (c *Claim) restore(ctx context.Context, n *node.Node, q *request.Spec, start time.Time) (protocol.Answer, error) {
 	spent := time.Since(start)
 	again := q.Restoration().After(q, spent)
 	if q.Hard {
@@ -43,15 +43,15 @@ func (r *Round) repair(i int, setKey func()) {
 
 // restore sets the key again on node i, which has lost it. It does nothing if the lock is no longer held. It runs in
 // the node's lane, so a later release is sent after this request.
-func (r *Round) restore(i int) (pool.Answer, error) { return r.restoreFor(i, r.q.Expiry) }
+func (r *Round) restore(i int) (protocol.Answer, error) { return r.restoreFor(i, r.q.Expiry) }
 
 // restoreFor is like restore, with the given time to live.
-func (r *Round) restoreFor(i int, ttl time.Duration) (pool.Answer, error) {
+func (r *Round) restoreFor(i int, ttl time.Duration) (protocol.Answer, error) {
 	q := r.q.Restoration().Expiring(ttl).As(request.Taking)
 	// Unlock marks the lock as released before it sends the release. As a result, if the lock is still marked as held
 	// here, the release will be sent after this request.
 	if !r.claim.Owner.Holds() {
-		return pool.Answer{State: pool.Absent}, nil
+		return protocol.Answer{State: protocol.Absent}, nil
 	}
 	defer r.claim.Owner.ForfeitIfExpired()
 	a, err := r.claim.keepLedger(r.ctx, r.nodes.All[i], i, &q, r)
@@ -64,12 +64,12 @@ func (r *Round) restoreFor(i int, ttl time.Duration) (pool.Answer, error) {
 // Exclusion: if the node still has the key, there are two possible reasons. Either the node has handed the lock to this
 // client, or it was replaced by a replica that missed the release. Such a replica may also be unaware that the old server has
 // since granted the lock to another client. An acquire therefore comes first, which fails if the guard forbids the node to vote.
-func (r *Round) passGuardAgain(i int) (a pool.Answer, settled bool, err error) {
-	if a, err := r.restore(i); err != nil || a.State == pool.Absent {
+func (r *Round) passGuardAgain(i int) (a protocol.Answer, settled bool, err error) {
+	if a, err := r.restore(i); err != nil || a.State == protocol.Absent {
 		return a, true, err
 	}
 	ended := !r.claim.Owner.Holds() // during that acquire
-	return pool.Answer{State: pool.Absent}, ended, nil
+	return protocol.Answer{State: protocol.Absent}, ended, nil
 }
 
 // recordMissingKey records that node i had no key to extend. It returns true if the other nodes have already extended

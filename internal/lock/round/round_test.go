@@ -7,7 +7,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/request"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -15,10 +15,10 @@ import (
 func TestAnswersThatHaveArrivedCountAfterTheDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ns := &Nodes{All: make([]*node.Node, 3), Rule: quorum.Majority(0b111)}
-		r := ns.newRound(t.Context(), nil, request.Spec{Request: pool.Request{Op: pool.Release}, Limits: request.HardLimit(time.Second)})
+		r := ns.newRound(t.Context(), nil, request.Spec{Request: protocol.Request{Op: protocol.Release}, Limits: request.HardLimit(time.Second)})
 		tally := ns.newTally(&r.q.Request)
-		r.answers <- nodeAnswer{r, 0, pool.Answer{State: pool.Yes}, nil}
-		r.answers <- nodeAnswer{r, 2, pool.Answer{State: pool.Yes}, nil}
+		r.answers <- nodeAnswer{r, 0, protocol.Answer{State: protocol.Yes}, nil}
+		r.answers <- nodeAnswer{r, 2, protocol.Answer{State: protocol.Yes}, nil}
 		start := time.Now()
 		r.WaitForRemaining(t.Context(), &tally, start)
 		if got, want := tally.Votes.Yes, quorum.Set(0).With(0).With(2); got != want {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // Locks with WithFence work even if a minority of the nodes does not issue fencing tokens. The votes of these nodes do
@@ -37,14 +37,14 @@ func TestNodeWithoutFencingTokensConfirmsNone(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		setCounter(w, 0, tokenAhead(10))
 		setCounter(w, 1, tokenAhead(0))
-		l := altered(w, func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
+		l := altered(w, func(i int, req protocol.Request, ask func() (protocol.Answer, error)) (protocol.Answer, error) {
 			switch {
 			case i == 2: // answers last, and issues no tokens
 				time.Sleep(10 * time.Millisecond)
 				return withoutSupport(func(int) bool { return true })(i, req, ask)
-			case i == 1 && req.Op == pool.Extend:
+			case i == 1 && req.Op == protocol.Extend:
 				time.Sleep(20 * time.Millisecond)
-				return pool.Answer{}, errRefused
+				return protocol.Answer{}, errRefused
 			}
 			return ask()
 		})
@@ -117,7 +117,7 @@ func TestKeyWithoutVoteIsReleasedOnce(t *testing.T) {
 		w.WantErr(l.NewMutex(locktest.Name, redlatch.WithFence()).TryLock(w.Context()), redlatch.ErrNoQuorum)
 		time.Sleep(5 * time.Second)
 		for i := range w.Nodes {
-			if got := w.TakeSent(i); len(got) != 2 || got[1] != pool.Release {
+			if got := w.TakeSent(i); len(got) != 2 || got[1] != protocol.Release {
 				w.Errorf("node %d received %v, want an acquire and a release", i, got)
 			}
 		}

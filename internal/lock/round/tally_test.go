@@ -3,7 +3,7 @@ package round
 import (
 	"testing"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // If the nodes disagree on which client is next, the lock goes to the client that they name most often.
@@ -20,7 +20,7 @@ func TestNextClientIsFirstOnMostNodes(t *testing.T) {
 	} {
 		var tally Tally
 		for _, next := range test.next {
-			tally.Answers = append(tally.Answers, pool.Answer{Next: next})
+			tally.Answers = append(tally.Answers, protocol.Answer{Next: next})
 		}
 		if got := tally.Next(); got != test.want {
 			t.Errorf("%q: got %q, want %q", test.next, got, test.want)

@@ -10,34 +10,35 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // If a minority of the nodes does not respond, calls are not delayed.
 func TestMinorityUnresponsive(t *testing.T) {
-	testMinority(t, (*pooltest.Faulty).Hang)
+	testMinority(t, (*protocoltest.Faulty).Hang)
 }
 
 // If a minority of the nodes refuses connections, calls are not delayed.
 func TestMinorityRefuses(t *testing.T) {
-	testMinority(t, func(f *pooltest.Faulty) { f.Refuse(locktest.ErrDown) })
+	testMinority(t, func(f *protocoltest.Faulty) { f.Refuse(locktest.ErrDown) })
 }
 
 // If the replies of a minority of the nodes are lost, calls are not delayed.
 func TestMinorityLosesReplies(t *testing.T) {
-	testMinority(t, func(f *pooltest.Faulty) { f.LoseReplies(1 << 30) })
+	testMinority(t, func(f *protocoltest.Faulty) { f.LoseReplies(1 << 30) })
 }
 
 // If a minority of the nodes answers only after an hour, calls are not delayed.
 func TestMinoritySlow(t *testing.T) {
-	testMinority(t, func(f *pooltest.Faulty) { f.Delay(0, time.Hour) })
+	testMinority(t, func(f *protocoltest.Faulty) { f.Delay(0, time.Hour) })
 }
 
 // testMinority injects the fault into a minority of the nodes, and checks that calls are not delayed. The fault begins
 // before Lock, before Extend or before Unlock.
-func testMinority(t *testing.T, fault func(*pooltest.Faulty)) {
+func testMinority(t *testing.T, fault func(*protocoltest.Faulty)) {
 	for driver, run := range locktest.Drivers {
 		for _, n := range []int{3, 5} {
 			for _, when := range []string{"before Lock", "before Extend", "before Unlock"} {
@@ -86,8 +87,8 @@ func TestAnswerWithoutAState(t *testing.T) {
 
 type emptyAnswers struct{}
 
-func (emptyAnswers) Ask(context.Context, pool.Request) (pool.Answer, error) {
-	return pool.Answer{}, nil
+func (emptyAnswers) Ask(context.Context, protocol.Request) (protocol.Answer, error) {
+	return protocol.Answer{}, nil
 }
 
 // A client that uses both the old and the new set of nodes never holds the lock at the same time as a client that uses

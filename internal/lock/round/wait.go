@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -77,7 +78,7 @@ func (r *Round) WaitForPeers(ctx context.Context, t *Tally, stop <-chan struct{}
 	slow, unresponsive := r.nodes.slow(now, r.q.Limits.Timeout)
 	for _, i := range (slow | unresponsive).Nodes() {
 		if !t.Counted(i) {
-			t.count(i, pool.Answer{}, errSlow)
+			t.count(i, protocol.Answer{}, errSlow)
 		}
 	}
 	wait := peerFactor * now.Sub(r.start)
@@ -132,8 +133,8 @@ func (r *Round) nextUnless(ctx context.Context, stop <-chan struct{}) (nodeAnswe
 func (r *Round) giveUp(ctx context.Context, t *Tally) {
 	for i := range r.nodes.All {
 		if !t.Counted(i) {
-			err := pool.NoAnswer(r.limit())
-			t.count(i, pool.Answer{}, err)
+			err := protocol.NoAnswer(r.limit())
+			t.count(i, protocol.Answer{}, err)
 			r.observe(ctx, i, err)
 		}
 	}
@@ -147,7 +148,7 @@ func (r *Round) countSilent(ctx context.Context, t *Tally) {
 		}
 		if err := n.Silent(r.start, r.q.Limits.Timeout, ctx.Err()); errors.Is(err, pool.ErrNoAnswer) {
 			t.Silent = t.Silent.With(i)
-			t.count(i, pool.Answer{}, err)
+			t.count(i, protocol.Answer{}, err)
 			r.observe(ctx, i, err)
 		}
 	}

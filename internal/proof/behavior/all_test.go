@@ -15,6 +15,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -44,7 +45,7 @@ func mustHold(w *locktest.World, l *redlatch.Locker, name string, options ...red
 func deleteKey(w *locktest.World, name string) {
 	synctest.Wait()
 	for _, node := range w.Nodes {
-		node.Ask(w.Context(), pool.Request{Op: pool.Release, Name: name, Value: node.Keys()[name]})
+		node.Ask(w.Context(), protocol.Request{Op: protocol.Release, Name: name, Value: node.Keys()[name]})
 	}
 }
 
@@ -282,7 +283,7 @@ func jittery(w *locktest.World, seed uint64) *redlatch.Locker {
 			mu.Unlock()
 			time.Sleep(d)
 		}
-		pools = append(pools, locktest.PoolFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+		pools = append(pools, locktest.PoolFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 			travel()
 			defer travel()
 			return node.Ask(ctx, req)
@@ -342,7 +343,7 @@ func TestFirstNameIsAcquiredLikeAPlainLock(t *testing.T) {
 				}
 				w.Must(call(w.Context(), w.Locker.With(redlatch.WithMaxWait(limit)), func() {}))
 				for _, req := range w.Faulty[0].Requests() {
-					if req.Name == locktest.Name && req.Op == pool.Acquire {
+					if req.Name == locktest.Name && req.Op == protocol.Acquire {
 						sent = append(sent, fmt.Sprint(req.Explain, req.Wait, req.Expiry))
 					}
 				}
@@ -422,10 +423,10 @@ func (p smallPool) Connections() int { return p.size }
 func newSmallPool(w *locktest.World, size int) smallPool {
 	w.Faulty[0].Delay(time.Millisecond, 0)
 	var active atomic.Int64
-	return smallPool{func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	return smallPool{func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 		defer active.Add(-1)
 		if active.Add(1) > int64(size) {
-			return pool.Answer{}, pool.NotSent(errors.New("redigo: connection pool exhausted"))
+			return protocol.Answer{}, protocol.NotSent(errors.New("redigo: connection pool exhausted"))
 		}
 		return w.Faulty[0].Ask(ctx, req)
 	}, size}
@@ -478,9 +479,9 @@ func TestHungMinorityDoesNotDelayASplitVote(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			locktest.Run(t, 3, func(w *locktest.World) {
 				w.Faulty[2].Hang()
-				defer mustHold(w, w.Locker, pool.PermitKey("a", 1)).Release()
+				defer mustHold(w, w.Locker, protocol.PermitKey("a", 1)).Release()
 				time.Sleep(500 * time.Millisecond)
-				w.Nodes[1].Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: "a", Value: "another", Expiry: 2 * time.Millisecond})
+				w.Nodes[1].Ask(w.Context(), protocol.Request{Op: protocol.Acquire, Name: "a", Value: "another", Expiry: 2 * time.Millisecond})
 				start := time.Now()
 				if w.Must(call(w)); time.Since(start) >= locktest.NodeTimeout/2 {
 					w.Errorf("the call has taken %v, want far less than the node timeout", time.Since(start))

@@ -13,6 +13,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -29,7 +30,7 @@ func stallAll(w *locktest.World, d time.Duration) {
 // wantOneRelease checks that the first node has received exactly one release.
 func wantOneRelease(w *locktest.World) {
 	w.Helper()
-	releases := slices.DeleteFunc(w.TakeSent(0), func(op pool.Op) bool { return op != pool.Release })
+	releases := slices.DeleteFunc(w.TakeSent(0), func(op protocol.Op) bool { return op != protocol.Release })
 	if len(releases) != 1 {
 		w.Errorf("got %d releases, want 1", len(releases))
 	}
@@ -131,12 +132,12 @@ func TestStalledMinorityReceivesEachRelease(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		var stalled atomic.Bool
 		resumed := make(chan struct{})
-		connecting := locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+		connecting := locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 			if stalled.Load() {
 				select {
 				case <-resumed:
 				case <-ctx.Done():
-					return pool.Answer{}, pool.NotSent(ctx.Err())
+					return protocol.Answer{}, protocol.NotSent(ctx.Err())
 				}
 			}
 			return w.Nodes[2].Ask(ctx, req)
@@ -207,8 +208,8 @@ func TestHungNodeGathersLittleWorkForRecurringValues(t *testing.T) {
 func TestRecurringAcquireHasNoSecondCopy(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Faulty[0].Hang() // stands for a dead connection, which the probes overtake
-		l := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
-			if req.Op != pool.Acquire {
+		l := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+			if req.Op != protocol.Acquire {
 				return w.Nodes[0].Ask(ctx, req)
 			}
 			return w.Faulty[0].Ask(ctx, req)
@@ -233,12 +234,12 @@ func TestFewTriesOutlastADeadConnection(t *testing.T) {
 func TestLaterTryReleasesALateKey(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		var broken atomic.Bool
-		w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+		w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 			if broken.Swap(true) {
 				return w.Nodes[0].Ask(ctx, req)
 			}
 			time.AfterFunc(10*time.Millisecond, func() { w.Nodes[0].Ask(w.Context(), req) })
-			return pool.Answer{}, pool.ErrClosed
+			return protocol.Answer{}, pool.ErrClosed
 		}))
 		w.WantWithin(time.Second, func() { w.Lock(namesWorker) })
 	})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
@@ -31,22 +32,22 @@ func (p *narrowPool) Traits() traits.Traits {
 	return traits.Traits{Checkouts: func() uint32 { return 0 }}
 }
 
-func (p *narrowPool) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
-	if req.Op != pool.Extend {
+func (p *narrowPool) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+	if req.Op != protocol.Extend {
 		return p.node.Ask(ctx, req)
 	}
 	timeout := time.After(req.Timeout)
 	select {
 	case p.connections <- struct{}{}:
 	case <-timeout:
-		return pool.Answer{}, pool.NotSent(pool.NoAnswer(req.Timeout))
+		return protocol.Answer{}, protocol.NotSent(protocol.NoAnswer(req.Timeout))
 	}
 	time.AfterFunc(100*time.Millisecond, func() { <-p.connections })
 	select {
 	case <-time.After(100 * time.Millisecond):
 		return p.node.Ask(ctx, req)
 	case <-timeout:
-		return pool.Answer{}, pool.NoAnswer(req.Timeout)
+		return protocol.Answer{}, protocol.NoAnswer(req.Timeout)
 	}
 }
 

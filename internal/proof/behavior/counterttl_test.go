@@ -9,7 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 func TestCounterTTLIsInEachRequestWithAToken(t *testing.T) {
@@ -31,7 +31,7 @@ func TestCounterTTLIsInEachRequestWithAToken(t *testing.T) {
 			synctest.Wait() // the third node must have the detached value too
 			w.Must(locker.Do(w.Context(), "e", work, redlatch.WithValue(value)))
 
-			requests := map[pool.Op]int{}
+			requests := map[protocol.Op]int{}
 			for _, req := range w.Faulty[0].Requests() {
 				if req.Fenced || req.Fence > 0 {
 					if requests[req.Op]++; req.CounterTTL != want {
@@ -39,7 +39,7 @@ func TestCounterTTLIsInEachRequestWithAToken(t *testing.T) {
 					}
 				}
 			}
-			if requests[pool.Acquire] == 0 || requests[pool.Extend] == 0 {
+			if requests[protocol.Acquire] == 0 || requests[protocol.Extend] == 0 {
 				w.Errorf("got the requests %v, want acquires and extensions", requests)
 			}
 		})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -25,16 +26,16 @@ type cartNode struct {
 	err error
 }
 
-func (n cartNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (n cartNode) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	switch {
-	case req.Name != cartKey || req.Op != pool.Acquire:
+	case req.Name != cartKey || req.Op != protocol.Acquire:
 		return n.Node.Ask(ctx, req)
 	case !req.Explain && !req.Wait:
-		return pool.Answer{State: pool.Other}, nil
+		return protocol.Answer{State: protocol.Other}, nil
 	case n.err != nil:
-		return pool.Answer{}, n.err
+		return protocol.Answer{}, n.err
 	}
-	return pool.Answer{State: pool.Other, TTL: n.ttl, Place: 1, Owner: "three apples"}, nil
+	return protocol.Answer{State: protocol.Other, TTL: n.ttl, Place: 1, Owner: "three apples"}, nil
 }
 
 // cartLocker returns a Locker with one node for each of the given times to live.
@@ -76,7 +77,7 @@ func wantCartTaken(t *testing.T, err error, cause string, named bool) {
 }
 
 func TestKeyThatNeverExpiresIsNamed(t *testing.T) {
-	const never = pool.NoExpiry
+	const never = protocol.NoExpiry
 	polling := redlatch.WithPolling(150 * time.Millisecond)
 	for _, nodes := range []struct {
 		ttls  []time.Duration
@@ -149,7 +150,7 @@ func TestCallsWaitForADataKey(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			locktest.Run(t, 1, func(w *locktest.World) {
 				start := time.Now()
-				err := call(w.Context(), cartLocker(pool.NoExpiry).With(redlatch.WithMaxWait(limit)))
+				err := call(w.Context(), cartLocker(protocol.NoExpiry).With(redlatch.WithMaxWait(limit)))
 				wantCartTaken(t, err, "never expires", true)
 				if took := time.Since(start); took < limit {
 					w.Errorf("the call has given up after %v, want %v", took, limit)
@@ -165,12 +166,12 @@ type brieflyTakenNode struct {
 	afterRefusal func()
 }
 
-func (n *brieflyTakenNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
-	if req.Op != pool.Acquire || req.Wait {
+func (n *brieflyTakenNode) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+	if req.Op != protocol.Acquire || req.Wait {
 		return n.Node.Ask(ctx, req)
 	}
 	n.afterRefusal()
-	return pool.Answer{State: pool.Other}, nil
+	return protocol.Answer{State: protocol.Other}, nil
 }
 
 // The Waiting event waits for the answer to the second request. It also comes if that request wins, or is never sent.

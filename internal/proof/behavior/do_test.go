@@ -11,7 +11,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 var errFunction = errors.New("the function has failed")
@@ -268,7 +268,7 @@ func TestUnlockInDo(t *testing.T) {
 			if err != of {
 				t.Errorf("got %v, want %v", err, of)
 			}
-			if sent := w.TakeSent(0); len(sent) != 2 || sent[1] != pool.Release {
+			if sent := w.TakeSent(0); len(sent) != 2 || sent[1] != protocol.Release {
 				t.Errorf("the node received %v, want an acquire and a release", sent)
 			}
 			w.WantNoKeys()

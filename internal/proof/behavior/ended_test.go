@@ -11,6 +11,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -19,13 +20,13 @@ import (
 var obstacles = map[string]func(w *locktest.World){
 	"taken": func(w *locktest.World) {
 		w.Take(w.All()...)
-		store(w, pool.PermitKey(locktest.Name, 1), "another", time.Hour, w.All()...)
+		store(w, protocol.PermitKey(locktest.Name, 1), "another", time.Hour, w.All()...)
 	},
 	"taken beside a slow name": func(w *locktest.World) {
 		w.Take(w.All()...)
 		var pools []pool.Pool
 		for _, f := range w.Faulty {
-			pools = append(pools, locktest.PoolFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			pools = append(pools, locktest.PoolFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 				if req.Name == "z" {
 					time.Sleep(20 * time.Millisecond)
 				}
@@ -192,7 +193,7 @@ func TestEndedCallStillMatchesErrTaken(t *testing.T) {
 // A hastyNode ends a scan just before the deadline's own timer fires, like a connection with that deadline.
 type hastyNode struct{ *memory.Node }
 
-func (hastyNode) Scan(ctx context.Context, _ pool.Request, _ func([]pool.Entry)) error {
+func (hastyNode) Scan(ctx context.Context, _ protocol.Request, _ func([]protocol.Entry)) error {
 	end, _ := ctx.Deadline()
 	time.Sleep(time.Until(end))
 	return os.ErrDeadlineExceeded

@@ -10,7 +10,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
@@ -23,18 +23,18 @@ type replicated struct {
 	only     string // the name whose shard fails over, or "" for all names
 }
 
-func (n *replicated) Ask(ctx context.Context, req pool.Request) (a pool.Answer, err error) {
+func (n *replicated) Ask(ctx context.Context, req protocol.Request) (a protocol.Answer, err error) {
 	if req.Look == "" {
 		return n.Node.Ask(ctx, req)
 	}
-	server, origin := "master", pool.Origin{Run: "master", Age: time.Hour, Cluster: n.only != ""}
+	server, origin := "master", protocol.Origin{Run: "master", Age: time.Hour, Cluster: n.only != ""}
 	switch {
 	case n.only != "" && req.Name != n.only:
 		server, origin.Run = "shard", "shard"
 	case n.promoted.Load():
 		server, origin.Run, origin.Predecessor = "replica", "replica", "master"
 	}
-	if req.Lists(server) || req.Look == pool.AnyServer {
+	if req.Lists(server) || req.Look == protocol.AnyServer {
 		req.Look = ""
 		a, err = n.Node.Ask(ctx, req)
 	}

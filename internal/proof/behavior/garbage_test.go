@@ -10,7 +10,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 )
 
 type (
@@ -65,9 +65,9 @@ var callsWithBackgroundWork = map[string]func(ctx context.Context, w *locktest.W
 
 // The background work must still carry the tenant, which the pools check.
 func TestFailedNodeKeepsNoFinishedRequest(t *testing.T) {
-	faults := map[string]func(*pooltest.Faulty){
-		"dead": func(f *pooltest.Faulty) { f.Refuse(locktest.ErrDown) },
-		"hung": (*pooltest.Faulty).Hang,
+	faults := map[string]func(*protocoltest.Faulty){
+		"dead": func(f *protocoltest.Faulty) { f.Refuse(locktest.ErrDown) },
+		"hung": (*protocoltest.Faulty).Hang,
 	}
 	for state, fail := range faults {
 		for name, call := range callsWithBackgroundWork {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -90,7 +91,7 @@ func TestGuardRefusesOldKeyAfterFailover(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		w.LoseData(w.Nodes[len(w.Nodes)/2:])
 		for _, node := range w.Nodes[len(w.Nodes)/2:] {
-			node.Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: "old", Expiry: time.Second})
+			node.Ask(w.Context(), protocol.Request{Op: protocol.Acquire, Name: locktest.Name, Value: "old", Expiry: time.Second})
 		}
 		options := []redlatch.Option{redlatch.WithValue("old"), redlatch.WithRestartGuard(locktest.Expiry)}
 		w.WantErr(w.NewMutex(options...).Extend(w.Context()), redlatch.ErrNoQuorum, pool.ErrQuarantined)

@@ -9,8 +9,8 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 )
 
 // eachQueue runs f for the wait queue of a plain lock, and for that of permits. The function giveUp makes a call that
@@ -35,30 +35,32 @@ func eachQueue(t *testing.T, sizes []int, f func(w *locktest.World, giveUp func(
 
 // An intercepted pool calls a function before each request.
 type intercepted struct {
-	*pooltest.Faulty
-	before func(ctx context.Context, req pool.Request)
+	*protocoltest.Faulty
+	before func(ctx context.Context, req protocol.Request)
 }
 
-func (p *intercepted) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (p *intercepted) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	p.before(ctx, req)
 	return p.Faulty.Ask(ctx, req)
 }
 
 // interceptLast replaces the Locker of w by one whose last pool is intercepted.
-func interceptLast(w *locktest.World, before func(ctx context.Context, req pool.Request)) {
+func interceptLast(w *locktest.World, before func(ctx context.Context, req protocol.Request)) {
 	pools := w.Pools(w.All()...)
 	last := len(pools) - 1
 	pools[last] = &intercepted{w.Faulty[last], before}
 	w.Locker = redlatch.New(pools...)
 }
 
-func joinsQueue(req pool.Request) bool { return req.Wait || (req.Permits != nil && !req.Permits.Leave) }
+func joinsQueue(req protocol.Request) bool {
+	return req.Wait || (req.Permits != nil && !req.Permits.Leave)
+}
 
 // go-redis reads further context values while it opens its first connection.
 func TestCallLeavesTheQueueOfAServerThatConnectsLate(t *testing.T) {
 	eachQueue(t, []int{3}, func(w *locktest.World, giveUp func()) {
 		var connected atomic.Bool
-		interceptLast(w, func(ctx context.Context, _ pool.Request) {
+		interceptLast(w, func(ctx context.Context, _ protocol.Request) {
 			if !connected.Swap(true) {
 				time.Sleep(100 * time.Millisecond)
 				ctx.Value(spanKey{})
@@ -87,7 +89,7 @@ func TestCallLeavesAQueueThatItJoinsLate(t *testing.T) {
 			delay += locktest.NodeTimeout
 		}
 		var joins atomic.Int64
-		interceptLast(w, func(_ context.Context, req pool.Request) {
+		interceptLast(w, func(_ context.Context, req protocol.Request) {
 			link.Delay(0, 0)
 			if joinsQueue(req) && joins.Add(1) == 2 {
 				link.Delay(delay, 0)
@@ -101,7 +103,7 @@ func TestCallLeavesAQueueThatItJoinsLate(t *testing.T) {
 func TestCallLeavesTheQueueOfASkippedServer(t *testing.T) {
 	for _, joinTakes := range []time.Duration{0, 370 * time.Millisecond} {
 		eachQueue(t, []int{3}, func(w *locktest.World, giveUp func()) {
-			interceptLast(w, func(_ context.Context, req pool.Request) {
+			interceptLast(w, func(_ context.Context, req protocol.Request) {
 				switch {
 				case req.Name != locktest.Name:
 					time.Sleep(300 * time.Millisecond)

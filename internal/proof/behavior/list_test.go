@@ -14,7 +14,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
@@ -144,7 +144,7 @@ func TestHungServerCostsListOneTimeoutAtMost(t *testing.T) {
 // A largeNode takes ten seconds for a scan, and sends a page each second.
 type largeNode struct{ *memory.Node }
 
-func (n largeNode) Scan(ctx context.Context, req pool.Request, page func([]pool.Entry)) error {
+func (n largeNode) Scan(ctx context.Context, req protocol.Request, page func([]protocol.Entry)) error {
 	for range 10 {
 		time.Sleep(time.Second)
 		page(nil)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -159,13 +160,13 @@ func TestLeaderStandsAgainAfterARestart(t *testing.T) {
 		locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 			var pools []pool.Pool
 			for i, node := range w.Nodes {
-				pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
-					if req.Op == pool.Release {
+				pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+					if req.Op == protocol.Release {
 						time.Sleep(time.Duration(i) * time.Millisecond) // the servers answer in order
 						node.Ask(ctx, req)
 					}
 					a, err := node.Ask(ctx, req)
-					a.Resent = req.Op == pool.Release
+					a.Resent = req.Op == protocol.Release
 					return a, err
 				}))
 			}

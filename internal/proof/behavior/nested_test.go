@@ -8,9 +8,9 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // These tests play a goroutine that holds a lock of the drop-in, and meets a pause when it asks for a second one.
@@ -64,7 +64,7 @@ func TestNestedCallForATakenLockEndsWithItsTries(t *testing.T) {
 
 func TestNestedCallDoesNotWaitForAHungServerAfterAFailover(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
-		n, hung := &replicated{Node: w.Nodes[0]}, pooltest.Wrap(w.Nodes[2])
+		n, hung := &replicated{Node: w.Nodes[0]}, protocoltest.Wrap(w.Nodes[2])
 		w.Locker = redlatch.New(n, w.Nodes[1], hung)
 		time.Sleep(200 * time.Millisecond) // outside the gaps of the drop-in
 		hung.Hang()

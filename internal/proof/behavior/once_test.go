@@ -12,7 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 const (
@@ -165,7 +165,7 @@ func TestSplitVoteDelaysNoJob(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		const split = 400 * time.Millisecond
 		for i, value := range []string{"first", "second"} {
-			_, err := w.Nodes[i].Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: value, Expiry: split})
+			_, err := w.Nodes[i].Ask(w.Context(), protocol.Request{Op: protocol.Acquire, Name: locktest.Name, Value: value, Expiry: split})
 			w.Must(err)
 		}
 		k := newTick(w)
@@ -266,13 +266,13 @@ func TestStandbyReadsTheKeyDuringAPause(t *testing.T) {
 
 // A pausing node grants no lock until the given time.
 type pausing struct {
-	pool.Reader
+	protocol.Reader
 	until time.Time
 }
 
-func (n pausing) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
-	if left := time.Until(n.until); left > 0 && req.Op == pool.Acquire {
-		return pool.Answer{}, pool.Quarantined(left)
+func (n pausing) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+	if left := time.Until(n.until); left > 0 && req.Op == protocol.Acquire {
+		return protocol.Answer{}, protocol.Quarantined(left)
 	}
 	return n.Reader.Ask(ctx, req)
 }
@@ -379,6 +379,6 @@ func TestOnceRefuses(t *testing.T) {
 			wantRefusal(w.Locker.Once(w.Context(), locktest.Name, d, noWork))
 		}
 		wantRefusal(w.Locker.Once(w.Context(), locktest.Name, time.Minute, nil))
-		wantRefusal(cartLocker(pool.NoExpiry).Once(w.Context(), cartKey, time.Minute, noWork))
+		wantRefusal(cartLocker(protocol.NoExpiry).Once(w.Context(), cartKey, time.Minute, noWork))
 	})
 }

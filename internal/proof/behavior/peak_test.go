@@ -12,6 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -36,13 +37,13 @@ func (p *queueingPool) Bounded() bool         { return true }
 func (p *queueingPool) Connections() int      { return cap(p.connections) }
 func (p *queueingPool) Traits() traits.Traits { return traits.Traits{Checkouts: p.checkouts.Load} }
 
-func (p *queueingPool) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (p *queueingPool) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	select {
 	case p.connections <- struct{}{}:
 	case <-ctx.Done():
-		return pool.Answer{}, pool.NotSent(ctx.Err())
+		return protocol.Answer{}, protocol.NotSent(ctx.Err())
 	case <-time.After(req.Timeout):
-		return pool.Answer{}, pool.NotSent(pool.NoAnswer(req.Timeout))
+		return protocol.Answer{}, protocol.NotSent(protocol.NoAnswer(req.Timeout))
 	}
 	p.useConnection()
 	return p.node.Ask(context.WithoutCancel(ctx), req)
@@ -100,8 +101,8 @@ func callBriefly(w *locktest.World, n int, apart time.Duration) int32 {
 // A publicPool has only the methods that a program's own pool would have.
 type publicPool interface {
 	pool.Pool
-	pool.Bounded
-	pool.Limited
+	protocol.Bounded
+	protocol.Limited
 }
 
 // The renewals need a third of the client's capacity, and the new calls more than the rest.

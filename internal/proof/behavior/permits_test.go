@@ -15,8 +15,9 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 func nothing(context.Context) error { return nil }
@@ -60,14 +61,14 @@ var permitDeployments = map[string]func(w *locktest.World) *redlatch.Locker{
 	"polling": func(w *locktest.World) *redlatch.Locker {
 		p := distant(w.NewProcess())
 		for _, link := range p.Links {
-			link.FailListen(pool.ErrNoNotifications)
+			link.FailListen(protocol.ErrNoNotifications)
 		}
 		return p.Locker
 	},
 	"no queue": func(w *locktest.World) *redlatch.Locker {
 		var pools []pool.Pool
 		for _, link := range distant(w.NewProcess()).Links {
-			pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 				req.Permits = nil
 				return link.Ask(ctx, req)
 			}))
@@ -235,12 +236,12 @@ func TestWaitersForPermitsSurviveLostQueueAndNotifications(t *testing.T) {
 
 // A tracedPool reads a context value that differs for each call.
 type tracedPool struct {
-	*pooltest.Faulty
+	*protocoltest.Faulty
 }
 
 type span struct{}
 
-func (p tracedPool) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (p tracedPool) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	ctx.Value(span{})
 	return p.Faulty.Ask(ctx, req)
 }
@@ -333,7 +334,7 @@ func TestNoPermitWithoutServers(t *testing.T) {
 func TestMisleadingOffersDoNotHideAFreePermit(t *testing.T) {
 	locktest.Run(t, 2, func(w *locktest.World) {
 		for i, node := range w.Nodes {
-			node.Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: pool.PermitKey(locktest.Name, i), Value: "another", Expiry: time.Hour})
+			node.Ask(w.Context(), protocol.Request{Op: protocol.Acquire, Name: protocol.PermitKey(locktest.Name, i), Value: "another", Expiry: time.Hour})
 		}
 		m := w.NewMutex(redlatch.WithPermits(3), redlatch.WithMaxWait(time.Minute))
 		if err := m.Lock(w.Context()); err != nil || m.Permit() != 2 {

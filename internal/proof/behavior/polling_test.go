@@ -13,6 +13,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -43,13 +44,13 @@ func logPolls(w *locktest.World) (*redlatch.Locker, *pollLog) {
 	return redlatch.New(pools...), pools[0].(*pollLog)
 }
 
-func (p *pollLog) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (p *pollLog) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	if req.Wait {
 		p.w.Errorf("the call has joined the wait queue of %q", req.Name)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if req.Op == pool.Acquire && req.Name == locktest.Name {
+	if req.Op == protocol.Acquire && req.Name == locktest.Name {
 		p.times = append(p.times, time.Now())
 		if req.Explain {
 			p.scripted++
@@ -60,7 +61,7 @@ func (p *pollLog) Ask(ctx context.Context, req pool.Request) (pool.Answer, error
 
 func (p *pollLog) Listen(context.Context, string, func(), func(string)) error {
 	p.w.Error("the call has subscribed")
-	return pool.ErrNoNotifications
+	return protocol.ErrNoNotifications
 }
 
 // pauses returns the times between the tries, without the immediate try that follows a miss in DoAll.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A visits value runs calls of Do in goroutines, and records when their work begins.
@@ -57,7 +57,7 @@ func processAt(w *locktest.World, roundTrip time.Duration) *locktest.Process {
 
 func withoutNotifications(p *locktest.Process) *locktest.Process {
 	for _, link := range p.Links {
-		link.FailListen(pool.ErrNoNotifications)
+		link.FailListen(protocol.ErrNoNotifications)
 	}
 	return p
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -85,7 +86,7 @@ func TestShortDeadlineTellsTheRestOfThePause(t *testing.T) {
 		useAndRestart(w)
 		err := within(w, 6*time.Second, w.NewMutex().Lock)
 		w.WantErr(err, context.DeadlineExceeded, redlatch.ErrNoQuorum)
-		if left := pool.QuarantineLeft(err); left != 2*time.Second {
+		if left := protocol.QuarantineLeft(err); left != 2*time.Second {
 			w.Errorf("got %q with %v left, want 2s", err, left)
 		}
 	})
@@ -318,8 +319,8 @@ func TestHowOftenALeaderRenews(t *testing.T) {
 	} {
 		locktest.Run(t, 1, func(w *locktest.World) {
 			var renewals atomic.Int32
-			locker := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
-				if req.Op == pool.Extend {
+			locker := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+				if req.Op == protocol.Extend {
 					renewals.Add(1)
 				}
 				if !test.tells {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -294,9 +295,9 @@ func TestGeneratedValueIsNotReleasedWithoutTenant(t *testing.T) {
 		var closed atomic.Bool
 		var pools []pool.Pool
 		for _, node := range w.Nodes {
-			pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 				if !closed.Load() {
-					return pool.Answer{}, errors.New("the circuit breaker is open")
+					return protocol.Answer{}, errors.New("the circuit breaker is open")
 				}
 				if ctx.Value(tenantKey{}) == nil {
 					w.Errorf("%v has no tenant", req.Op)

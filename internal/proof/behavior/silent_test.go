@@ -11,6 +11,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -136,7 +137,7 @@ func TestDoAllNamesAServerThatHangsHalfway(t *testing.T) {
 		start := time.Now()
 		w.Faulty[0].Hang()
 		defer w.Faulty[0].Resume()
-		l := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+		l := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 			if req.Name != "b" && time.Since(start) == 0 {
 				return w.Nodes[0].Ask(ctx, req)
 			}

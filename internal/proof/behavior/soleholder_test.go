@@ -10,7 +10,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 )
 
 // Each attempt of a candidate briefly sets a key on the second server. Later, the leader's own key reaches that server.
@@ -31,7 +31,7 @@ func TestFollowerKeepsItsLeaderDuringAMove(t *testing.T) {
 
 		// The candidates try at fixed times, because random polls could meet every read of one call.
 		for range 100 {
-			slow := pooltest.Wrap(w.Nodes[1])
+			slow := protocoltest.Wrap(w.Nodes[1])
 			slow.Delay(0, 30*time.Millisecond)
 			candidate := redlatch.New(w.Nodes[0], slow)
 			go func() { w.WantErr(candidate.NewMutex(locktest.Name).TryLock(ctx), redlatch.ErrTaken) }()

@@ -15,9 +15,10 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // wantStatus checks the state and the owner of the World's lock, and returns its status.
@@ -35,7 +36,7 @@ func wantStatus(w *locktest.World, l *redlatch.Locker, state redlatch.State, own
 func store(w *locktest.World, key, value string, ttl time.Duration, nodes ...int) {
 	w.Helper()
 	for _, i := range nodes {
-		if a, err := w.Nodes[i].Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: key, Value: value, Expiry: ttl}); a.State != pool.Yes {
+		if a, err := w.Nodes[i].Ask(w.Context(), protocol.Request{Op: protocol.Acquire, Name: key, Value: value, Expiry: ttl}); a.State != protocol.Yes {
 			w.Fatalf("cannot set %q on node %d: got %v, %v", key, i, a.State, err)
 		}
 	}
@@ -155,7 +156,7 @@ func TestStatusDoesNotLetAHungMinorityDecide(t *testing.T) {
 
 func TestStatusDescribesPermitZeroAlone(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		store(w, pool.PermitKey(locktest.Name, 1), "a", time.Hour, 0)
+		store(w, protocol.PermitKey(locktest.Name, 1), "a", time.Hour, 0)
 		wantStatus(w, w.Locker, redlatch.StateFree, "")
 		w.Lock(redlatch.WithPermits(2), redlatch.WithOwner("b"))
 		wantStatus(w, w.Locker, redlatch.StateHeld, "b")
@@ -218,8 +219,8 @@ type restless struct {
 	reads atomic.Int32
 }
 
-func (r *restless) Read(context.Context, pool.Request) (pool.Entry, error) {
-	return pool.Entry{Held: true, Value: owner.NewSource(fmt.Sprint(r.reads.Add(1))).Next(), TTL: 100 * time.Millisecond}, nil
+func (r *restless) Read(context.Context, protocol.Request) (protocol.Entry, error) {
+	return protocol.Entry{Held: true, Value: owner.NewSource(fmt.Sprint(r.reads.Add(1))).Next(), TTL: 100 * time.Millisecond}, nil
 }
 
 func TestEndlessReservationsAreUndecided(t *testing.T) {
@@ -267,7 +268,7 @@ func TestObserversBehaveLikeOtherCalls(t *testing.T) {
 				}
 				plain := locktest.PoolFunc(w.Nodes[0].Ask)
 				want(w.Context(), redlatch.New(plain), 0, redlatch.ErrConfig)
-				want(w.Context(), redlatch.New(pooltest.Wrap(plain)), 0, redlatch.ErrConfig)
+				want(w.Context(), redlatch.New(protocoltest.Wrap(plain)), 0, redlatch.ErrConfig)
 
 				w.Faulty[0].Hang()
 				want(w.Context(), redlatch.New(), 0, redlatch.ErrConfig)

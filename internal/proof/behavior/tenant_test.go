@@ -10,8 +10,9 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 type (
@@ -29,9 +30,9 @@ func withSpan(ctx context.Context) context.Context {
 
 // A tenantPool stands for a client with three hooks: a circuit breaker, tracing, and the tenant as a key prefix.
 type tenantPool struct {
-	*pooltest.Faulty
+	*protocoltest.Faulty
 	t         *testing.T
-	registrar pool.Registrar
+	registrar protocol.Registrar
 	open      *atomic.Bool // the circuit breaker refuses all commands
 }
 
@@ -44,9 +45,9 @@ func (p *tenantPool) tenant(ctx context.Context, command string) string {
 	return tenant
 }
 
-func (p *tenantPool) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (p *tenantPool) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	if p.open.Load() {
-		return pool.Answer{}, pool.NotSent(locktest.ErrDown)
+		return protocol.Answer{}, protocol.NotSent(locktest.ErrDown)
 	}
 	req.Name = p.tenant(ctx, req.Op.String()) + ":" + req.Name
 	return p.Faulty.Ask(ctx, req)
@@ -57,7 +58,7 @@ func (p *tenantPool) Listen(ctx context.Context, inbox string, up func(), handed
 	return p.Faulty.Listen(ctx, inbox, up, handed)
 }
 
-func (p *tenantPool) Register(ctx context.Context, r pool.Registration) (pool.Registrations, error) {
+func (p *tenantPool) Register(ctx context.Context, r protocol.Registration) (protocol.Registrations, error) {
 	p.tenant(ctx, "the registration")
 	return p.registrar.Register(ctx, r)
 }

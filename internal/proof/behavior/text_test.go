@@ -16,6 +16,7 @@ import (
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/proof/texts"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -28,22 +29,22 @@ type echoingServer struct {
 
 func (s echoingServer) refusal() error { return &pool.ServerError{Message: "NOPERM " + s.text} }
 
-func (s echoingServer) Ask(_ context.Context, req pool.Request) (pool.Answer, error) {
-	if req.Op == pool.Release {
-		return pool.Answer{State: pool.Absent}, nil
+func (s echoingServer) Ask(_ context.Context, req protocol.Request) (protocol.Answer, error) {
+	if req.Op == protocol.Release {
+		return protocol.Answer{State: protocol.Absent}, nil
 	}
-	return pool.Answer{}, s.refusal()
+	return protocol.Answer{}, s.refusal()
 }
 
-func (s echoingServer) DryRun(context.Context, pool.Request) error { return s.refusal() }
+func (s echoingServer) DryRun(context.Context, protocol.Request) error { return s.refusal() }
 
-func (s echoingServer) Inspect(context.Context, time.Duration) (pool.Inspection, error) {
-	return pool.Inspection{Server: "redis", Version: s.text, Role: s.text, RunID: s.text, Memory: pool.Memory{Max: 1, Policy: "allkeys-" + s.text}}, nil
+func (s echoingServer) Inspect(context.Context, time.Duration) (protocol.Inspection, error) {
+	return protocol.Inspection{Server: "redis", Version: s.text, Role: s.text, RunID: s.text, Memory: protocol.Memory{Max: 1, Policy: "allkeys-" + s.text}}, nil
 }
 
-func (s echoingServer) Register(context.Context, pool.Registration) (pool.Registrations, error) {
+func (s echoingServer) Register(context.Context, protocol.Registration) (protocol.Registrations, error) {
 	word := strings.NewReplacer(" ", "", "(", "", ")", "").Replace(s.text)
-	return pool.Registrations{Name: s.text, Configurations: []string{s.text, "majority(other-" + word + ")"}}, nil
+	return protocol.Registrations{Name: s.text, Configurations: []string{s.text, "majority(other-" + word + ")"}}, nil
 }
 
 // wantText checks that each line of an output is printable and short, and that the output contains the given parts.
@@ -124,8 +125,8 @@ func TestErrorsShowOnlySignedValues(t *testing.T) {
 		"Bearer Sesame/Pf2iQm3kNRfI1mYxZ5xGwA4=":   false,
 		"Sesame/Pf2iQm3kNRfI1mYxZ5xGwA4=/retained": false,
 	} {
-		node := locktest.PoolFunc(func(context.Context, pool.Request) (pool.Answer, error) {
-			return pool.Answer{State: pool.Other, Owner: value, TTL: time.Hour}, nil
+		node := locktest.PoolFunc(func(context.Context, protocol.Request) (protocol.Answer, error) {
+			return protocol.Answer{State: protocol.Other, Owner: value, TTL: time.Hour}, nil
 		})
 		err := redlatch.New(node).NewMutex("session").TryLock(t.Context())
 		failed, found := errors.AsType[*redlatch.NodeError](err)

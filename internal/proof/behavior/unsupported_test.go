@@ -9,6 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -51,7 +52,7 @@ func TestFeatureThatCannotWorkIsRefusedAtOnce(t *testing.T) {
 		{refusingClient{reply: "ERR upstream failure"}, guard, ""},
 	} {
 		locktest.Run(t, 1, func(w *locktest.World) {
-			w.Locker = redlatch.New(pool.NewRedis(test.client))
+			w.Locker = redlatch.New(protocol.NewRedis(test.client))
 			w.Lock(locktest.NoPause) // the server has served this client, but without the feature
 			start := time.Now()
 			err := w.NewMutex(test.option, redlatch.WithMaxWait(time.Second)).Lock(w.Context())
@@ -69,7 +70,7 @@ func TestFeatureThatHasWorkedIsRetried(t *testing.T) {
 	for _, option := range []redlatch.Option{redlatch.WithRestartGuard(time.Minute), redlatch.WithFence()} {
 		locktest.Run(t, 1, func(w *locktest.World) {
 			w.Must(w.Lock(option).Unlock(w.Context()))
-			w.Faulty[0].Refuse(pool.ErrUnsupported)
+			w.Faulty[0].Refuse(protocol.ErrUnsupported)
 			time.AfterFunc(time.Second, func() { w.Faulty[0].Refuse(nil) })
 			w.Lock(option)
 		})
@@ -78,10 +79,10 @@ func TestFeatureThatHasWorkedIsRetried(t *testing.T) {
 
 // On a Redis Cluster, a feature can work for some names, and never for others.
 func TestNameInAnotherSlotIsRefusedAtOnce(t *testing.T) {
-	crossSlot := pool.NewRedis(refusingClient{reply: "CROSSSLOT Keys in request don't hash to the same slot"})
+	crossSlot := protocol.NewRedis(refusingClient{reply: "CROSSSLOT Keys in request don't hash to the same slot"})
 	for _, option := range []redlatch.Option{redlatch.WithRestartGuard(time.Minute), redlatch.WithFence()} {
 		locktest.Run(t, 1, func(w *locktest.World) {
-			w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 				if req.Name == "untagged" {
 					return crossSlot.Ask(ctx, req)
 				}
@@ -97,7 +98,7 @@ func TestNameInAnotherSlotIsRefusedAtOnce(t *testing.T) {
 func TestPoolThatIgnoresAFeatureIsRefusedAtOnce(t *testing.T) {
 	for _, option := range []redlatch.Option{redlatch.WithRestartGuard(time.Minute), redlatch.WithFence()} {
 		locktest.Run(t, 1, func(w *locktest.World) {
-			w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 				req.Guard, req.Fenced = 0, false
 				return w.Nodes[0].Ask(ctx, req)
 			}))

@@ -13,9 +13,10 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/driver/keepopen"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 const (
@@ -37,7 +38,7 @@ var Sizes = []int{1, 2, 3, 5}
 type World struct {
 	*testing.T
 	Nodes  []*memory.Node
-	Faulty []*pooltest.Faulty // the Locker's connections to the Nodes
+	Faulty []*protocoltest.Faulty // the Locker's connections to the Nodes
 	Locker *redlatch.Locker
 }
 
@@ -46,13 +47,13 @@ type World struct {
 // later.
 func Run(t *testing.T, n int, f func(w *World)) {
 	t.Helper()
-	run(t, n, pooltest.Wrap, f)
+	run(t, n, protocoltest.Wrap, f)
 }
 
 // RunUnbounded is like Run, but simulates a driver that ignores contexts and timeouts.
 func RunUnbounded(t *testing.T, n int, f func(w *World)) {
 	t.Helper()
-	run(t, n, pooltest.WrapUnbounded, f)
+	run(t, n, protocoltest.WrapUnbounded, f)
 }
 
 // Drivers contains Run and RunUnbounded, for tests that must pass whether or not the driver respects timeouts.
@@ -65,7 +66,7 @@ func RunEach(t *testing.T, sizes []int, f func(w *World)) {
 	}
 }
 
-func run(t *testing.T, n int, wrap func(pool.Pool) *pooltest.Faulty, f func(w *World)) {
+func run(t *testing.T, n int, wrap func(pool.Pool) *protocoltest.Faulty, f func(w *World)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := &World{T: t}
@@ -138,8 +139,8 @@ func (w *World) Take(nodes ...int) {
 	w.Helper()
 	synctest.Wait()
 	for _, i := range nodes {
-		a, err := w.Nodes[i].Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: Name, Value: "another", Expiry: time.Hour})
-		if err != nil || a.State != pool.Yes {
+		a, err := w.Nodes[i].Ask(context.Background(), protocol.Request{Op: protocol.Acquire, Name: Name, Value: "another", Expiry: time.Hour})
+		if err != nil || a.State != protocol.Yes {
 			w.Fatalf("cannot acquire the lock on node %d: got %v, %v", i, a.State, err)
 		}
 	}
@@ -150,8 +151,8 @@ func (w *World) Take(nodes ...int) {
 func (w *World) Free() {
 	w.Helper()
 	for i, node := range w.Nodes {
-		a, err := node.Ask(context.Background(), pool.Request{Op: pool.Release, Name: Name, Value: "another"})
-		if err != nil || a.State != pool.Yes {
+		a, err := node.Ask(context.Background(), protocol.Request{Op: protocol.Release, Name: Name, Value: "another"})
+		if err != nil || a.State != protocol.Yes {
 			w.Fatalf("cannot release the lock on node %d: got %v, %v", i, a.State, err)
 		}
 	}
@@ -164,7 +165,7 @@ func (w *World) Evict(nodes ...int) {
 	synctest.Wait()
 	for _, i := range nodes {
 		for name, value := range w.Nodes[i].Keys() {
-			_, err := w.Nodes[i].Ask(context.Background(), pool.Request{Op: pool.Release, Name: name, Value: value})
+			_, err := w.Nodes[i].Ask(context.Background(), protocol.Request{Op: protocol.Release, Name: name, Value: value})
 			w.Must(err)
 		}
 	}
@@ -180,9 +181,9 @@ func (w *World) LoseData(nodes []*memory.Node) {
 
 // TakeSent returns the operations that the Locker has sent to node i, and clears the requests that w.Faulty[i] has
 // recorded. The next call thus returns only later operations.
-func (w *World) TakeSent(i int) []pool.Op {
+func (w *World) TakeSent(i int) []protocol.Op {
 	synctest.Wait()
-	var ops []pool.Op
+	var ops []protocol.Op
 	for _, req := range w.Faulty[i].Requests() {
 		ops = append(ops, req.Op)
 	}
@@ -191,17 +192,19 @@ func (w *World) TakeSent(i int) []pool.Op {
 }
 
 // A PoolFunc is a pool that calls a function. The function is allowed to exceed the request's timeout.
-type PoolFunc func(context.Context, pool.Request) (pool.Answer, error)
+type PoolFunc func(context.Context, protocol.Request) (protocol.Answer, error)
 
 // Ask calls f.
-func (f PoolFunc) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) { return f(ctx, req) }
+func (f PoolFunc) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+	return f(ctx, req)
+}
 
 // A BoundedFunc is a pool that calls a function. The function must return when the context is done or the request's
 // timeout has passed.
-type BoundedFunc func(context.Context, pool.Request) (pool.Answer, error)
+type BoundedFunc func(context.Context, protocol.Request) (protocol.Answer, error)
 
 // Ask calls f.
-func (f BoundedFunc) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (f BoundedFunc) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	return f(ctx, req)
 }
 

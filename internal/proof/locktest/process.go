@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // ErrDown is the error of a node that refuses connections.
@@ -17,7 +18,7 @@ var ErrDown = errors.New("connection refused")
 // A Process simulates another process that uses the nodes of a World. It has its own Locker and its own connections.
 type Process struct {
 	*redlatch.Locker
-	Links []*pooltest.Faulty // one for each node
+	Links []*protocoltest.Faulty // one for each node
 }
 
 // NewProcess returns a new Process that uses the nodes of w.
@@ -25,7 +26,7 @@ func (w *World) NewProcess() *Process {
 	p := &Process{}
 	var pools []pool.Pool
 	for _, node := range w.Nodes {
-		link := pooltest.Wrap(subscribed{node})
+		link := protocoltest.Wrap(subscribed{node})
 		p.Links, pools = append(p.Links, link), append(pools, link)
 	}
 	p.Locker = redlatch.New(pools...).With(Unrenewed)
@@ -56,7 +57,7 @@ func (w *World) Shutdown(p *Process) {
 func (w *World) FindQueues(p *Process) {
 	w.Helper()
 	for _, node := range w.Nodes {
-		node.Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: "another", Value: "another", Expiry: time.Hour})
+		node.Ask(context.Background(), protocol.Request{Op: protocol.Acquire, Name: "another", Value: "another", Expiry: time.Hour})
 	}
 	w.WantErr(p.NewMutex("another", WithTries(2)).Lock(w.Context()), redlatch.ErrTaken)
 	synctest.Wait()

@@ -12,8 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // Options are the client options that the tests set. In all tests, the client has a single
@@ -71,7 +72,7 @@ func (c *conn) Read(b []byte) (int, error) {
 // executed it. The acquire still succeeds.
 func sentTwice(t *testing.T, newClient New) {
 	var lose atomic.Bool
-	server := pooltest.NewServer(t)
+	server := protocoltest.NewServer(t)
 	client := newClient(t, server.Addr(), Options{
 		Lifetime: lifetime,
 		Dial: func(addr string) (net.Conn, error) {
@@ -83,15 +84,15 @@ func sentTwice(t *testing.T, newClient New) {
 		client.Ping(context.Background()) // connects
 		before := server.Count("SET")
 		lose.Store(true)
-		a, err := client.Node.Ask(t.Context(), pool.Request{Op: pool.Acquire, Name: time.Now().String(), Value: "v", Expiry: time.Hour})
-		if err == nil && a.State != pool.Yes {
+		a, err := client.Node.Ask(t.Context(), protocol.Request{Op: protocol.Acquire, Name: time.Now().String(), Value: "v", Expiry: time.Hour})
+		if err == nil && a.State != protocol.Yes {
 			t.Fatalf("got %v, want the lock", a.State)
 		}
 		return err == nil && server.Count("SET") > before+1, err
 	})
 }
 
-var check = pool.Request{Op: pool.Check, Name: "n", Value: "v"}
+var check = protocol.Request{Op: protocol.Check, Name: "n", Value: "v"}
 
 func ask(node pool.Pool, timeout time.Duration) error {
 	req := check
@@ -103,7 +104,7 @@ func ask(node pool.Pool, timeout time.Duration) error {
 // A call respects its timeout even if it has to wait for a connection that another call is dialling. So do all later
 // calls.
 func dialHangs(t *testing.T, newClient New) {
-	proxy := pooltest.NewProxy(t, pooltest.NewServer(t).Addr())
+	proxy := protocoltest.NewProxy(t, protocoltest.NewServer(t).Addr())
 	var hang atomic.Bool
 	var once sync.Once
 	hanging, release := make(chan struct{}), make(chan struct{})
@@ -159,7 +160,7 @@ func until(t *testing.T, try func() (bool, error)) {
 
 // A call respects its timeout even if the connection's command queue is full.
 func connectionFull(t *testing.T, newClient New) {
-	proxy := pooltest.NewProxy(t, pooltest.NewServer(t).Addr())
+	proxy := protocoltest.NewProxy(t, protocoltest.NewServer(t).Addr())
 	client := newClient(t, proxy.Addr(), Options{Ring: 1})
 	proxy.Stop()
 	defer proxy.Resume() // closing the client blocks while the command queue is full
@@ -177,9 +178,9 @@ func connectionFull(t *testing.T, newClient New) {
 // If a command times out, the client closes its connection. Another call that uses the same
 // connection still receives an answer, on a new connection.
 func timeoutOfAnotherCall(t *testing.T, newClient New) {
-	server := pooltest.NewServer(t)
+	server := protocoltest.NewServer(t)
 	for range 8 {
-		proxy := pooltest.NewProxy(t, server.Addr())
+		proxy := protocoltest.NewProxy(t, server.Addr())
 		client := newClient(t, proxy.Addr(), Options{})
 		proxy.Stop()
 		begun := make(chan struct{})
@@ -198,7 +199,7 @@ func timeoutOfAnotherCall(t *testing.T, newClient New) {
 }
 
 func connectionRefused(t *testing.T, newClient New) {
-	proxy := pooltest.NewProxy(t, pooltest.NewServer(t).Addr())
+	proxy := protocoltest.NewProxy(t, protocoltest.NewServer(t).Addr())
 	client := newClient(t, proxy.Addr(), Options{})
 	proxy.Refuse()
 	until(t, func() (bool, error) { // the first calls may fail on the broken connection
@@ -223,7 +224,7 @@ func (c watchedConn) Close() error {
 func detourIsClosed(t *testing.T, newClient New) {
 	var dials atomic.Int32
 	var closed [2]atomic.Bool
-	client := newClient(t, pooltest.NewServer(t).Addr(), Options{Dial: func(addr string) (net.Conn, error) {
+	client := newClient(t, protocoltest.NewServer(t).Addr(), Options{Dial: func(addr string) (net.Conn, error) {
 		c, err := net.Dial("tcp", addr)
 		return watchedConn{c, &closed[min(dials.Add(1), 2)-1]}, err
 	}})

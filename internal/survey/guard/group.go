@@ -7,8 +7,8 @@ import (
 	"weak"
 
 	"github.com/redlatch/redlatch/internal/lock/tasks"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/survey"
-	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -29,7 +29,7 @@ type Group struct {
 
 // A Node is a node of a Group that can keep the guard.
 type Node struct {
-	Pool   pool.Inspector
+	Pool   protocol.Inspector
 	ID     any // see use.id
 	Client *Client
 }

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -40,7 +41,7 @@ type Use struct {
 // A use is a Use together with the pool of the call. Pools over one client can differ in their wrappers.
 type use struct {
 	Use
-	pool pool.Inspector
+	pool protocol.Inspector
 	id   any // equal for pools with the same wrapper; comparable
 }
 
@@ -133,7 +134,7 @@ func (w *watcher) askAll(running context.Context, uses []use) error {
 
 // showsNewLoss reports whether err is a refusal of the guard whose waiting period may have begun after w.allAsked.
 func (w *watcher) showsNewLoss(err error, guard time.Duration) bool {
-	left := pool.QuarantineLeft(err)
+	left := protocol.QuarantineLeft(err)
 	if left == 0 {
 		return errors.Is(err, pool.ErrQuarantined) // a custom pool might not report the time
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -38,24 +39,24 @@ func (s *server) quarantine(ctx context.Context, d time.Duration) error {
 	}
 	since, _ := s.since.LoadOrStore(ctx.Value(tenantKey{}), time.Now())
 	if left := d - time.Since(since.(time.Time)); left > 0 {
-		return pool.Quarantined(left)
+		return protocol.Quarantined(left)
 	}
 	return nil
 }
 
-func (s *server) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (s *server) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	if s.broken {
-		return pool.Answer{}, pool.ErrNotSent
+		return protocol.Answer{}, pool.ErrNotSent
 	}
 	if err := s.quarantine(ctx, req.Guard); err != nil {
-		return pool.Answer{}, err
+		return protocol.Answer{}, err
 	}
 	return s.Node.Ask(ctx, req)
 }
 
 func (s *server) Guard(ctx context.Context, timeout time.Duration, _ string, d time.Duration) error {
 	if timeout < s.connecting {
-		return pool.NoAnswer(timeout)
+		return protocol.NoAnswer(timeout)
 	}
 	if s.visits.Add(1); s.hung.Load() {
 		<-ctx.Done()

@@ -7,7 +7,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/message"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -48,7 +48,7 @@ func (r *Registry) Duplicate(node int) (other int, found bool) {
 }
 
 // recordNames records the nodes' current names.
-func (r *Registry) recordNames(registered []pool.Registrations) {
+func (r *Registry) recordNames(registered []protocol.Registrations) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for i, node := range registered {
@@ -77,7 +77,7 @@ type Directory struct {
 
 // NewDirectory returns the Directory of a client with the given quorum rule. For node i, names[i] lists the known
 // names, and registered[i] is the node's latest answer.
-func NewDirectory(rule quorum.Rule, names [][]string, registered []pool.Registrations) *Directory {
+func NewDirectory(rule quorum.Rule, names [][]string, registered []protocol.Registrations) *Directory {
 	d := &Directory{rule: rule, nodes: len(names), byName: make(map[string]int)}
 	for i, known := range names {
 		now := registered[i]

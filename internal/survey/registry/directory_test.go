@@ -4,22 +4,22 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/survey/registry"
-	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
 
 func TestCompare(t *testing.T) {
 	const old = time.Hour
-	three := []pool.Registrations{{Name: "a", Age: old}, {Name: "b", Age: old}, {Name: "c", Age: old}}
-	fresh := []pool.Registrations{{Name: "a", Age: old}, {Name: "b", Age: old}, {Name: "c", Age: 4*time.Minute - 1}}
-	settled := []pool.Registrations{{Name: "a", Age: old}, {Name: "b", Age: old}, {Name: "c", Age: 4 * time.Minute}}
-	nameless := []pool.Registrations{{Name: "a", Age: old}, {Name: "b", Age: old}, {}}
+	three := []protocol.Registrations{{Name: "a", Age: old}, {Name: "b", Age: old}, {Name: "c", Age: old}}
+	fresh := []protocol.Registrations{{Name: "a", Age: old}, {Name: "b", Age: old}, {Name: "c", Age: 4*time.Minute - 1}}
+	settled := []protocol.Registrations{{Name: "a", Age: old}, {Name: "b", Age: old}, {Name: "c", Age: 4 * time.Minute}}
+	nameless := []protocol.Registrations{{Name: "a", Age: old}, {Name: "b", Age: old}, {}}
 	none := make([][]string, 3)
 	for _, test := range []struct {
 		name       string
 		names      [][]string
-		registered []pool.Registrations
+		registered []protocol.Registrations
 		text       string
 		want       registry.Compatibility
 		shown      string

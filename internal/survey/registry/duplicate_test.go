@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -18,7 +19,7 @@ func (w *world) secondClient(i int) pool.Pool { return &node{Node: w.nodes[i].No
 func (w *world) loseLock(l *redlatch.Locker) (err, cause error) {
 	err = l.Do(w.Context(), "lock", func(ctx context.Context) error {
 		synctest.Wait()
-		release := pool.Request{Op: pool.Release, Name: "lock", Value: redlatch.FromContext(ctx).Value()}
+		release := protocol.Request{Op: protocol.Release, Name: "lock", Value: redlatch.FromContext(ctx).Value()}
 		for _, n := range w.nodes {
 			if _, err := n.Ask(ctx, release); err != nil {
 				w.Error(err)

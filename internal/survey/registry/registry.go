@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/message"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/survey"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -44,7 +45,7 @@ const (
 // concurrent use.
 type Registry struct {
 	rule         quorum.Rule
-	nodes        []pool.Registrar // empty unless all nodes support registrations
+	nodes        []protocol.Registrar // empty unless all nodes support registrations
 	unresponsive func(node int) bool
 	start        func(task func())
 
@@ -61,15 +62,15 @@ type Conflict struct {
 // New returns the Registry of a client that uses the given pools and their clients. The rule defines which sets of nodes form a quorum.
 // The first callback reports whether a node is currently unresponsive, and the second runs a task in a new goroutine.
 //
-// If any pool is not a [pool.Registrar], the Registry registers nothing. A registration must list the names of all
+// If any pool is not a [protocol.Registrar], the Registry registers nothing. A registration must list the names of all
 // nodes, and only a Registrar can report its name.
 func New(rule quorum.Rule, pools []pool.Pool, clients []*Histories, unresponsive func(node int) bool, start func(task func())) *Registry {
 	r := &Registry{
-		rule: rule, nodes: make([]pool.Registrar, 0, len(pools)), unresponsive: unresponsive, start: start,
+		rule: rule, nodes: make([]protocol.Registrar, 0, len(pools)), unresponsive: unresponsive, start: start,
 		history: historyOf(rule, clients),
 	}
 	for _, p := range pools {
-		registrar, ok := p.(pool.Registrar)
+		registrar, ok := p.(protocol.Registrar)
 		if !ok {
 			r.nodes = nil
 			break
@@ -122,24 +123,24 @@ func (r *Registry) Register(ctx context.Context, reports bool) []Conflict {
 }
 
 // inUse reports whether any client has registered a configuration other than the given one.
-func inUse(registered pool.Registrations, own string) bool {
+func inUse(registered protocol.Registrations, own string) bool {
 	return slices.ContainsFunc(registered.Configurations, func(text string) bool { return text != own })
 }
 
 // ask registers the configuration text on every node. If text is empty, it registers nothing. It returns the
 // registrations on each node. If a node fails, or does not answer before ctx ends, its element in the result is empty.
-func (r *Registry) ask(ctx context.Context, text string) []pool.Registrations {
+func (r *Registry) ask(ctx context.Context, text string) []protocol.Registrations {
 	var idle quorum.Set
 	for i := range r.nodes {
 		if !r.unresponsive(i) && r.asking[i].CompareAndSwap(false, true) {
 			idle = idle.With(i)
 		}
 	}
-	register := func(ctx context.Context, i int) (pool.Registrations, error) {
+	register := func(ctx context.Context, i int) (protocol.Registrations, error) {
 		defer r.asking[i].Store(false)
 		return r.nodes[i].Register(ctx, r.registration(i, text))
 	}
-	registered := make([]pool.Registrations, len(r.nodes))
+	registered := make([]protocol.Registrations, len(r.nodes))
 	for i, reply := range survey.Each(ctx, idle, r.start, register) {
 		registered[i] = reply.Value
 	}
@@ -148,17 +149,17 @@ func (r *Registry) ask(ctx context.Context, text string) []pool.Registrations {
 
 // registration returns the request that registers text on node i. The request includes a name, which the node adopts if
 // it has none yet. If text is empty, and there is only one node, the request only reads the registrations.
-func (r *Registry) registration(i int, text string) pool.Registration {
+func (r *Registry) registration(i int, text string) protocol.Registration {
 	if text == "" && len(r.nodes) == 1 {
-		return pool.Registration{}
+		return protocol.Registration{}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.names[i]) == 0 {
-		return pool.Registration{Configuration: text, TTL: ttl, Name: strings.ToLower(rand.Text()[:nameLength])}
+		return protocol.Registration{Configuration: text, TTL: ttl, Name: strings.ToLower(rand.Text()[:nameLength])}
 	}
 	// Send the name that we remember, so that a node that has lost its data gets the same name back.
-	return pool.Registration{Configuration: text, TTL: ttl, Name: r.names[i][0], Known: true}
+	return protocol.Registration{Configuration: text, TTL: ttl, Name: r.names[i][0], Known: true}
 }
 
 // text formats this client's configuration, and refers to each node by its name. The result is empty if a node has no
@@ -177,7 +178,7 @@ func (r *Registry) text() string {
 }
 
 // conflicts returns the conflicts among the given registrations. It leaves out conflicts that were reported recently.
-func (r *Registry) conflicts(registered []pool.Registrations) []Conflict {
+func (r *Registry) conflicts(registered []protocol.Registrations) []Conflict {
 	directory := NewDirectory(r.rule, r.Names(), registered)
 	r.mu.Lock()
 	defer r.mu.Unlock()

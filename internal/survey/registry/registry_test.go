@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/survey/registry"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
@@ -26,7 +27,7 @@ type node struct {
 	refusal error         // guarded by mu
 }
 
-func (n *node) Register(ctx context.Context, r pool.Registration) (pool.Registrations, error) {
+func (n *node) Register(ctx context.Context, r protocol.Registration) (protocol.Registrations, error) {
 	n.mu.Lock()
 	n.count++
 	hung, refusal := n.hung, n.refusal
@@ -35,7 +36,7 @@ func (n *node) Register(ctx context.Context, r pool.Registration) (pool.Registra
 		<-hung
 	}
 	if refusal != nil {
-		return pool.Registrations{}, refusal
+		return protocol.Registrations{}, refusal
 	}
 	return n.Node.Register(ctx, r)
 }
@@ -101,9 +102,9 @@ func (w *world) wantNone(client string, conflicts []string) {
 }
 
 // registered returns the registrations on node i.
-func (w *world) registered(i int) pool.Registrations {
+func (w *world) registered(i int) protocol.Registrations {
 	w.Helper()
-	r, err := w.nodes[i].Node.Register(w.Context(), pool.Registration{})
+	r, err := w.nodes[i].Node.Register(w.Context(), protocol.Registration{})
 	if err != nil {
 		w.Fatal(err)
 	}
@@ -111,7 +112,7 @@ func (w *world) registered(i int) pool.Registrations {
 }
 
 // register sends the registration of another client to node i.
-func (w *world) register(i int, r pool.Registration) {
+func (w *world) register(i int, r protocol.Registration) {
 	w.Helper()
 	if _, err := w.nodes[i].Node.Register(w.Context(), r); err != nil {
 		w.Fatal(err)
@@ -149,15 +150,15 @@ func TestClientsOfSeveralNodesRegister(t *testing.T) {
 // A distant node needs longer for two requests than the node timeout allows.
 type distant struct{ *node }
 
-func (d distant) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (d distant) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	time.Sleep(450 * time.Millisecond)
 	return d.node.Ask(ctx, req)
 }
 
-func (d distant) Register(ctx context.Context, r pool.Registration) (pool.Registrations, error) {
+func (d distant) Register(ctx context.Context, r protocol.Registration) (protocol.Registrations, error) {
 	time.Sleep(450 * time.Millisecond)
 	if err := ctx.Err(); err != nil {
-		return pool.Registrations{}, err
+		return protocol.Registrations{}, err
 	}
 	return d.node.Register(ctx, r)
 }
@@ -326,15 +327,15 @@ func TestUnreadableRegistrationsAreIgnored(t *testing.T) {
 		w.lock(l)
 		time.Sleep(3 * time.Minute) // the nodes' names are no longer new
 		for _, text := range []string{"x", "majority()", "majority(", "majority(a,a)", "majority((a))", "joint(majority(a))", "minority(a)", "joint(majority(a),x)", "majority(a),majority(b)"} {
-			w.register(0, pool.Registration{Configuration: text, TTL: time.Hour})
+			w.register(0, protocol.Registration{Configuration: text, TTL: time.Hour})
 		}
 		var many []string
 		for i := range 65 {
 			many = append(many, fmt.Sprint("n", i))
 		}
-		w.register(0, pool.Registration{Configuration: "majority(" + strings.Join(many, ",") + ")", TTL: time.Hour})
+		w.register(0, protocol.Registration{Configuration: "majority(" + strings.Join(many, ",") + ")", TTL: time.Hour})
 		w.wantNone("the", w.lock(l))
-		w.register(0, pool.Registration{Configuration: "majority(a)", TTL: time.Hour})
+		w.register(0, protocol.Registration{Configuration: "majority(a)", TTL: time.Hour})
 		time.Sleep(time.Minute)
 		if got := w.lock(l); len(got) != 1 || !strings.Contains(got[0], "majority(a)") {
 			t.Errorf("got conflicts %q, want one with majority(a)", got)
@@ -402,7 +403,7 @@ func TestNothingIsRegisteredIfOneNodeKeepsNoRegistrations(t *testing.T) {
 func TestNothingIsRegisteredIfTwoNodesHaveOneName(t *testing.T) {
 	inWorld(t, 2, func(w *world) {
 		for i := range w.nodes {
-			w.register(i, pool.Registration{Name: "same", Known: true})
+			w.register(i, protocol.Registration{Name: "same", Known: true})
 		}
 		l := redlatch.New(w.pools(0, 1)...)
 		w.lock(l)

@@ -11,6 +11,7 @@ import (
 	"github.com/go-redsync/redsync/v4/redis"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -45,7 +46,7 @@ func (b *dualPool) Get(ctx context.Context) (redis.Conn, error) {
 // A conn is a virtual connection: the client may send each command on a different real connection.
 type conn struct {
 	ctx       context.Context // the context passed to Get
-	commander pool.Commander
+	commander protocol.Commander
 	unit      time.Duration
 }
 
@@ -120,7 +121,7 @@ func (c *conn) ScriptLoad(script *redis.Script) error {
 
 func (c *conn) Close() error { return nil }
 
-// plain converts the argument of a script to a type that a pool.Commander accepts.
+// plain converts the argument of a script to a type that a protocol.Commander accepts.
 func plain(arg any) any {
 	switch arg := arg.(type) {
 	case nil:

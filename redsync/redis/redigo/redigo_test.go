@@ -5,7 +5,7 @@ import (
 
 	client "github.com/gomodule/redigo/redis"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	driver "github.com/redlatch/redlatch/pool/redigo"
 	"github.com/redlatch/redlatch/redsync/internal/dual/dualtest"
 	"github.com/redlatch/redlatch/redsync/redis"
@@ -23,7 +23,7 @@ func TestDual(t *testing.T) {
 // Two pools with the same client have the same ID, even if different packages have created them.
 func TestID(t *testing.T) {
 	p := &client.Pool{}
-	id := func(p any) any { return p.(pool.Identified).ID() }
+	id := func(p any) any { return p.(protocol.Identified).ID() }
 	if id(redigo.NewPool(p)) != id(driver.NewPool(p)) {
 		t.Error("the pools have different IDs")
 	}

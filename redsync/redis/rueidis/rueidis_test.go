@@ -7,8 +7,9 @@ import (
 	"github.com/redis/rueidis/rueidiscompat"
 
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	driver "github.com/redlatch/redlatch/pool/rueidis"
 	"github.com/redlatch/redlatch/redsync/internal/dual/dualtest"
 	"github.com/redlatch/redlatch/redsync/redis"
@@ -27,7 +28,7 @@ func newCmdable(t testing.TB, addr string) rueidiscompat.Cmdable {
 }
 
 func TestConformance(t *testing.T) {
-	pooltest.RunNetwork(t, pooltest.NewServer(t).Addr(), func(t testing.TB, addr string) pool.Pool {
+	protocoltest.RunNetwork(t, protocoltest.NewServer(t).Addr(), func(t testing.TB, addr string) pool.Pool {
 		return rueidis.NewPool(newCmdable(t, addr)).(pool.Pool)
 	})
 }
@@ -38,8 +39,8 @@ func TestDual(t *testing.T) {
 
 // Two pools with the same client have the same ID, even if different packages have created them.
 func TestID(t *testing.T) {
-	c := newCmdable(t, pooltest.NewServer(t).Addr())
-	id := func(p any) any { return p.(pool.Identified).ID() }
+	c := newCmdable(t, protocoltest.NewServer(t).Addr())
+	id := func(p any) any { return p.(protocol.Identified).ID() }
 	if id(rueidis.NewPool(c)) != id(driver.NewPool(c.Client())) {
 		t.Error("the pools have different IDs")
 	}

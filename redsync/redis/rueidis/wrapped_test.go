@@ -9,8 +9,9 @@ import (
 	"github.com/redis/rueidis/rueidiscompat"
 
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/redsync/redis"
 	"github.com/redlatch/redlatch/redsync/redis/rueidis"
 )
@@ -53,7 +54,7 @@ func TestWrappedMethods(t *testing.T) {
 }
 
 func TestConformanceOfWrapper(t *testing.T) {
-	pooltest.RunNetwork(t, pooltest.NewServer(t).Addr(), func(t testing.TB, addr string) pool.Pool {
+	protocoltest.RunNetwork(t, protocoltest.NewServer(t).Addr(), func(t testing.TB, addr string) pool.Pool {
 		return rueidis.NewPool(struct{ rueidiscompat.Cmdable }{newCmdable(t, addr)}).(pool.Pool)
 	})
 }
@@ -64,10 +65,10 @@ type clientless struct{ rueidiscompat.Cmdable }
 func (clientless) Client() client.Client { panic("unexpected call") }
 
 func TestWrapperWithoutClient(t *testing.T) {
-	p := rueidis.NewBatchingPool(clientless{newCmdable(t, pooltest.NewServer(t).Addr())}).(pool.Pool)
-	for _, op := range []pool.Op{pool.Acquire, pool.Extend, pool.Check, pool.Release} {
-		req := pool.Request{Op: op, Name: "name", Value: "value", Expiry: time.Hour, Timeout: time.Minute}
-		if a, err := p.Ask(t.Context(), req); a.State != pool.Yes {
+	p := rueidis.NewBatchingPool(clientless{newCmdable(t, protocoltest.NewServer(t).Addr())}).(pool.Pool)
+	for _, op := range []protocol.Op{protocol.Acquire, protocol.Extend, protocol.Check, protocol.Release} {
+		req := protocol.Request{Op: op, Name: "name", Value: "value", Expiry: time.Hour, Timeout: time.Minute}
+		if a, err := p.Ask(t.Context(), req); a.State != protocol.Yes {
 			t.Errorf("%v: got %v, %v, want Yes", op, a.State, err)
 		}
 	}

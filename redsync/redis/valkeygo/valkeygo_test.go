@@ -6,8 +6,9 @@ import (
 	"github.com/valkey-io/valkey-go"
 
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	driver "github.com/redlatch/redlatch/pool/valkeygo"
 	"github.com/redlatch/redlatch/redsync/internal/dual/dualtest"
 	"github.com/redlatch/redlatch/redsync/redis"
@@ -31,7 +32,7 @@ func newCmdable(t testing.TB, addr string) valkeygo.Cmdable {
 }
 
 func TestConformance(t *testing.T) {
-	pooltest.RunNetwork(t, pooltest.NewServer(t).Addr(), func(t testing.TB, addr string) pool.Pool {
+	protocoltest.RunNetwork(t, protocoltest.NewServer(t).Addr(), func(t testing.TB, addr string) pool.Pool {
 		return valkeygo.NewPool(newCmdable(t, addr)).(pool.Pool)
 	})
 }
@@ -42,8 +43,8 @@ func TestDual(t *testing.T) {
 
 // Two pools with the same client have the same ID, even if different packages have created them.
 func TestID(t *testing.T) {
-	c := newCmdable(t, pooltest.NewServer(t).Addr())
-	id := func(p any) any { return p.(pool.Identified).ID() }
+	c := newCmdable(t, protocoltest.NewServer(t).Addr())
+	id := func(p any) any { return p.(protocol.Identified).ID() }
 	if id(valkeygo.NewPool(c)) != id(driver.NewPool(c.Client())) {
 		t.Error("the pools have different IDs")
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/alicebob/miniredis/v2"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 )
 
 // If this environment variable is set, the test program runs as a replica of the demo, or as the parent process of
@@ -319,7 +319,7 @@ func TestDemoWithReplicasThatCannotStart(t *testing.T) {
 }
 
 func TestDemoWithUnreachableServer(t *testing.T) {
-	addr := pooltest.UnusedAddr(t)
+	addr := protocoltest.UnusedAddr(t)
 	c := config(1, "replica").withServers(addr)
 	c.Out = io.Discard
 	err := Run(t.Context(), c)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 const delayLine = "redlatch: acquired report-2456s: the command starts in 2m, after --start-delay"
@@ -42,7 +42,7 @@ func TestLimitsDoNotCountStartDelay(t *testing.T) {
 func TestStartDelayEndsTheWait(t *testing.T) {
 	lines, err := waitOn(t, "a:1", func(c *Config, all []*fakeServer) {
 		withDelay(c)
-		all[0].record = pool.Record{Held: true, TTL: pool.NoExpiry}
+		all[0].record = protocol.Record{Held: true, TTL: protocol.NoExpiry}
 		time.AfterFunc(9*time.Second, func() { all[0].Refuse(errDown) })
 		time.AfterFunc(12*time.Second, func() { all[0].Refuse(nil) })
 	})

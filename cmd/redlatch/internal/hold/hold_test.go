@@ -14,12 +14,12 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // onHungServer runs a test in virtual time, with a configuration whose only server hangs. The command must not start.
-func onHungServer(t *testing.T, test func(t *testing.T, c Config, server *pooltest.Faulty)) {
+func onHungServer(t *testing.T, test func(t *testing.T, c Config, server *protocoltest.Faulty)) {
 	s, err := servers.New("a:1", servers.Access{})
 	if err != nil {
 		t.Fatal(err)
@@ -27,7 +27,7 @@ func onHungServer(t *testing.T, test func(t *testing.T, c Config, server *poolte
 	defer s.Close()
 	synctest.Test(t, func(t *testing.T) {
 		defer time.Sleep(time.Hour) // lets the probes and the pending releases end
-		server := pooltest.Wrap(memory.New())
+		server := protocoltest.Wrap(memory.New())
 		server.Hang()
 		s.Servers[0].Pool = withRecord{Faulty: server}
 		test(t, Config{Servers: s, Name: "night", Command: []string{os.Args[0]}, Expiry: 30 * time.Second, Err: io.Discard}, server)
@@ -36,7 +36,7 @@ func onHungServer(t *testing.T, test func(t *testing.T, c Config, server *poolte
 
 // An interrupted acquire can still take effect, so Run waits for the server that must release the lock.
 func TestInterruptWaitsForServer(t *testing.T) {
-	onHungServer(t, func(t *testing.T, c Config, server *pooltest.Faulty) {
+	onHungServer(t, func(t *testing.T, c Config, server *protocoltest.Faulty) {
 		const stall = 2 * time.Second
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Millisecond, cancel)
@@ -50,7 +50,7 @@ func TestInterruptWaitsForServer(t *testing.T) {
 
 // The time that the first request has taken counts towards --wait.
 func TestRetryMessageNamesRemainingTime(t *testing.T) {
-	onHungServer(t, func(t *testing.T, c Config, _ *pooltest.Faulty) {
+	onHungServer(t, func(t *testing.T, c Config, _ *protocoltest.Faulty) {
 		var out strings.Builder
 		c.Wait, c.Err = 10*time.Second, &out
 		if _, err := Run(t.Context(), c); !errors.Is(err, ErrNoQuorum) || !strings.HasSuffix(out.String(), "; retrying for 7s\n") {
@@ -61,7 +61,7 @@ func TestRetryMessageNamesRemainingTime(t *testing.T) {
 
 // A signal can arrive just as the lock is granted. The command has not run, so the lock must not be retained.
 func TestInterruptAtTheGrantRetainsNothing(t *testing.T) {
-	onHungServer(t, func(t *testing.T, c Config, server *pooltest.Faulty) {
+	onHungServer(t, func(t *testing.T, c Config, server *protocoltest.Faulty) {
 		server.Resume()
 		ctx, cancel := context.WithCancel(t.Context())
 		c.Options = []redlatch.Option{redlatch.WithMinHold(time.Hour), redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {

@@ -14,19 +14,20 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // A server withRecord reports a fixed record, because a server in memory has no records.
 type withRecord struct {
-	*pooltest.Faulty
+	*protocoltest.Faulty
 	servers.Records
-	record pool.Record
+	record protocol.Record
 }
 
-func (r withRecord) Record(context.Context, time.Duration, string) (pool.Record, error) {
+func (r withRecord) Record(context.Context, time.Duration, string) (protocol.Record, error) {
 	return r.record, nil
 }
 
@@ -50,7 +51,7 @@ func waitOn(t *testing.T, list string, prepare func(c *Config, all []*fakeServer
 		var all []*fakeServer
 		for i := range s.Servers {
 			node := memory.New()
-			all = append(all, &fakeServer{withRecord{Faulty: pooltest.Wrap(node)}, node})
+			all = append(all, &fakeServer{withRecord{Faulty: protocoltest.Wrap(node)}, node})
 			s.Servers[i].Pool = all[i]
 		}
 		c := Config{Servers: s, Name: "report-2456s", Command: []string{os.Args[0]}, Wait: -1, Expiry: 30 * time.Second, Err: &out}
@@ -76,7 +77,7 @@ func wantLines(t *testing.T, got []string, parts ...string) {
 
 var (
 	guard   = []redlatch.Option{redlatch.WithRestartGuard(time.Hour)}
-	errDown = pool.NotSent(errors.New("connection refused"))
+	errDown = protocol.NotSent(errors.New("connection refused"))
 )
 
 func TestReportsGuardOnce(t *testing.T) {
@@ -132,28 +133,28 @@ func TestGivesUpAfterOutageDuringGuard(t *testing.T) {
 
 func TestReportsUnusualHolders(t *testing.T) {
 	value := owner.NewSource("web-1/42").Next()
-	held := func(value string, ttl time.Duration) pool.Record {
-		return pool.Record{Held: true, Owner: value, TTL: ttl}
+	held := func(value string, ttl time.Duration) protocol.Record {
+		return protocol.Record{Held: true, Owner: value, TTL: ttl}
 	}
-	working, endless := held("x"+value, time.Hour), held("script", pool.NoExpiry)
+	working, endless := held("x"+value, time.Hour), held("script", protocol.NoExpiry)
 	for name, test := range map[string]struct {
-		records [2]pool.Record // of the first server, and of the other two
+		records [2]protocol.Record // of the first server, and of the other two
 		want    []string
 	}{
-		"holder":           {[2]pool.Record{working, working}, nil},
-		"endless minority": {[2]pool.Record{endless, working}, nil},
-		"endless majority": {[2]pool.Record{working, endless}, []string{"waiting for report-2456s: its key never expires"}},
-		"briefly retained": {[2]pool.Record{1: held(value+"/retained", time.Second)}, nil},
-		"retained":         {[2]pool.Record{1: held(value+"/retained", time.Hour)}, []string{"retained after the work of web-1"}},
-		"without the sign": {[2]pool.Record{1: held(retained, time.Hour)}, []string{"retained after the work of another client"}},
-		"nested":           {[2]pool.Record{1: held(value, time.Minute)}, []string{"not reentrant"}},
+		"holder":           {[2]protocol.Record{working, working}, nil},
+		"endless minority": {[2]protocol.Record{endless, working}, nil},
+		"endless majority": {[2]protocol.Record{working, endless}, []string{"waiting for report-2456s: its key never expires"}},
+		"briefly retained": {[2]protocol.Record{1: held(value+"/retained", time.Second)}, nil},
+		"retained":         {[2]protocol.Record{1: held(value+"/retained", time.Hour)}, []string{"retained after the work of web-1"}},
+		"without the sign": {[2]protocol.Record{1: held(retained, time.Hour)}, []string{"retained after the work of another client"}},
+		"nested":           {[2]protocol.Record{1: held(value, time.Minute)}, []string{"not reentrant"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			lines, _ := waitOn(t, "a:1,b:1,c:1", func(c *Config, all []*fakeServer) {
 				c.Environment, c.Wait = []string{"REDLATCH_VALUE=" + value}, 20*time.Second
 				for i, s := range all {
 					s.record = test.records[min(i, 1)]
-					if _, err := s.node.Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: c.Name, Value: value, Expiry: time.Hour}); err != nil {
+					if _, err := s.node.Ask(context.Background(), protocol.Request{Op: protocol.Acquire, Name: c.Name, Value: value, Expiry: time.Hour}); err != nil {
 						t.Error(err)
 					}
 				}
@@ -181,7 +182,7 @@ func TestFailedServerIsNamedIfOneKeyBlocksTheLock(t *testing.T) {
 				lines, err := waitOn(t, "a:6379,b:6379,c:6379", func(c *Config, all []*fakeServer) {
 					c.Wait = wait
 					for _, s := range all[:test.keys] {
-						s.node.Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: c.Name, Value: "another", Expiry: time.Minute})
+						s.node.Ask(context.Background(), protocol.Request{Op: protocol.Acquire, Name: c.Name, Value: "another", Expiry: time.Minute})
 					}
 					test.fail(all[2])
 				})
@@ -197,14 +198,14 @@ func TestFailedServerIsNamedIfOneKeyBlocksTheLock(t *testing.T) {
 // A fullServer answers as the scripts do on a server whose memory is full.
 type fullServer struct{ *fakeServer }
 
-func (s fullServer) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
-	if req.Op != pool.Acquire {
+func (s fullServer) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+	if req.Op != protocol.Acquire {
 		return s.fakeServer.Ask(ctx, req)
 	}
 	if e, _ := s.node.Read(ctx, req); req.Wait && e.Held {
-		return pool.Answer{State: pool.Other, TTL: e.TTL, Owner: e.Value, Unwritable: true}, nil
+		return protocol.Answer{State: protocol.Other, TTL: e.TTL, Owner: e.Value, Unwritable: true}, nil
 	}
-	return pool.Answer{}, &pool.ServerError{Message: "OOM command not allowed"}
+	return protocol.Answer{}, &pool.ServerError{Message: "OOM command not allowed"}
 }
 
 // A full server can recover before the holder has finished, so it ends the wait only for a free lock.
@@ -219,7 +220,7 @@ func TestWaitsOnFullServerWhileTheLockIsTaken(t *testing.T) {
 		{time.Hour, 2, ErrNoQuorum},
 	} {
 		_, err := waitOn(t, "a:1", func(c *Config, all []*fakeServer) {
-			all[0].node.Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: c.Name, Value: "another", Expiry: test.heldFor})
+			all[0].node.Ask(context.Background(), protocol.Request{Op: protocol.Acquire, Name: c.Name, Value: "another", Expiry: test.heldFor})
 			c.Permits = test.permits
 			c.Servers.Servers[0].Pool = fullServer{all[0]}
 		})

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 // store replaces the key of the lock.
 func (s *fakeServer) store(value string, ttl time.Duration) {
 	s.node.Clear()
-	s.node.Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: "report-2456s", Value: value, Expiry: ttl})
+	s.node.Ask(context.Background(), protocol.Request{Op: protocol.Acquire, Name: "report-2456s", Value: value, Expiry: ttl})
 }
 
 // The other host stops renewing its lock, which expires after 20 s. The watchdog does not exist, so ErrNotRun means that the

@@ -10,7 +10,7 @@ import (
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/lock/restart"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -34,7 +34,7 @@ var (
 
 // pauseOf returns the pause of a server whose failure matches [pool.ErrQuarantined].
 func pauseOf(failure error) pause {
-	ends := time.Now().Add(pool.QuarantineLeft(failure))
+	ends := time.Now().Add(protocol.QuarantineLeft(failure))
 	switch p := restart.PauseOf(failure); {
 	case p == nil:
 		return pause{ends, byGuard}

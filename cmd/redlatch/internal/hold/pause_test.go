@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // timed makes Run return ErrNotRun at the moment when the command would start, and records that moment in started.
@@ -32,7 +32,7 @@ func timed(c *Config, started *time.Duration) {
 // restartWhileHeld gives the lock to another client, and restarts all servers ten seconds later.
 func restartWhileHeld(c *Config, all []*fakeServer) {
 	for _, s := range all {
-		s.node.Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: c.Name, Value: "other", Expiry: time.Hour})
+		s.node.Ask(context.Background(), protocol.Request{Op: protocol.Acquire, Name: c.Name, Value: "other", Expiry: time.Hour})
 		time.AfterFunc(10*time.Second, s.node.Clear)
 	}
 }
@@ -83,7 +83,7 @@ type replacedNode struct {
 	at       time.Time
 }
 
-func (r replacedNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (r replacedNode) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	if time.Now().Before(r.at) {
 		return r.old.Ask(ctx, req)
 	}
@@ -95,7 +95,7 @@ func TestReportsFailover(t *testing.T) {
 	lines, err := waitOn(t, "a:1", func(c *Config, all []*fakeServer) {
 		timed(c, &started)
 		restartWhileHeld(c, all)
-		all[0].Faulty = pooltest.Wrap(replacedNode{all[0].node, memory.New(), time.Now().Add(5 * time.Second)})
+		all[0].Faulty = protocoltest.Wrap(replacedNode{all[0].node, memory.New(), time.Now().Add(5 * time.Second)})
 	})
 	wantLines(t, lines, "a:1 has replaced another master and may have lost locks, so this run pauses for another ")
 	if !errors.Is(err, ErrNotRun) || started < 36*time.Second {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/redlatch/redlatch/check"
 	"github.com/redlatch/redlatch/internal/display"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/survey/registry"
-	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -30,7 +30,7 @@ func (r Result) judgeClients(report *check.Report) {
 	add := func(severity check.Severity, text string) {
 		report.Findings = append(report.Findings, check.Finding{Severity: severity, Text: text})
 	}
-	if !slices.ContainsFunc(r.registered, func(server pool.Registrations) bool { return server.Name != hiddenName }) {
+	if !slices.ContainsFunc(r.registered, func(server protocol.Registrations) bool { return server.Name != hiddenName }) {
 		add(check.SeverityWarning, "the check cannot read which servers the clients use: verify that no client with a conflicting list runs")
 	}
 	remedy := safeSteps
@@ -58,7 +58,7 @@ func (r Result) openLists(report *check.Report) (open []clientList) {
 			open = append(open, clientList{other.Text, fmt.Sprint("#", other.Nodes[0])})
 		}
 	}
-	named := make([]pool.Registrations, len(report.Nodes))
+	named := make([]protocol.Registrations, len(report.Nodes))
 	for i, n := range report.Nodes {
 		named[i].Name = n.Name
 	}

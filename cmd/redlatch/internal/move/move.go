@@ -15,13 +15,13 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // While a lock changes hands, its keys reach and leave the servers at different times, so any holder can look exposed
 // for a moment. It counts only if it stays exposed in each look for the duration settling.
 const (
-	settling = 500 * time.Millisecond // longer than pool.Reservation
+	settling = 500 * time.Millisecond // longer than protocol.Reservation
 	interval = 50 * time.Millisecond  // the pause between two looks
 	maxLooks = 30                     // ends the search for a lock that keeps changing hands
 )
@@ -111,7 +111,7 @@ func (s *suspect) look(ctx context.Context, previous, next *side) {
 	earlier := s.since
 	s.since = make(map[holder]time.Time)
 	for h, left := range old.holders() {
-		if left == pool.NoExpiry {
+		if left == protocol.NoExpiry {
 			s.endless = true
 			continue
 		}

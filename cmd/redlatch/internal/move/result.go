@@ -12,7 +12,7 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/status"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/display"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A Result is the outcome of [Check]. It contains no value of a key.
@@ -25,7 +25,7 @@ type Result struct {
 	unmatched      []string      // the names that select no key on the previous servers
 	onlyNamed      bool          // a previous server has refused the search for the other locks of redlatch
 
-	registered []pool.Registrations // for each previous server
+	registered []protocol.Registrations // for each previous server
 }
 
 // An exposedLock is a lock with an exposed holder.

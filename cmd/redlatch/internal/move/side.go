@@ -12,6 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/status"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/survey"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -107,7 +108,7 @@ func (s *side) signedNear(ctx context.Context, names []string) (keys []string) {
 
 // signed returns the keys with the prefix whose values come from redlatch, and whether a server has refused the search.
 func (s *side) signed(ctx context.Context, prefix string) (keys []string, refused bool) {
-	return s.search(ctx, pool.ErrUnsupported, func(ctx context.Context, server *servers.Server, timeout time.Duration) ([]string, error) {
+	return s.search(ctx, protocol.ErrUnsupported, func(ctx context.Context, server *servers.Server, timeout time.Duration) ([]string, error) {
 		entries, err := status.ScanSigned(ctx, server, timeout, prefix)
 		return slices.DeleteFunc(slices.Collect(maps.Keys(entries)), survey.IsHelperKey), err
 	})
@@ -143,10 +144,10 @@ func (s *side) search(ctx context.Context, refusal error, request servers.Reques
 
 // registrations returns the name of each server, and the lists that clients have registered there. A server that does not
 // report them has the name hiddenName.
-func (s *side) registrations(ctx context.Context) (all []pool.Registrations) {
-	hidden := pool.Registrations{Name: hiddenName}
-	request := func(ctx context.Context, server *servers.Server, timeout time.Duration) (pool.Registrations, error) {
-		registered, err := server.Pool.(pool.Registrar).Register(ctx, pool.Registration{Timeout: timeout})
+func (s *side) registrations(ctx context.Context) (all []protocol.Registrations) {
+	hidden := protocol.Registrations{Name: hiddenName}
+	request := func(ctx context.Context, server *servers.Server, timeout time.Duration) (protocol.Registrations, error) {
+		registered, err := server.Pool.(protocol.Registrar).Register(ctx, protocol.Registration{Timeout: timeout})
 		if errors.As(err, new(*pool.ServerError)) {
 			return hidden, nil // the locks can still be readable
 		}
@@ -163,13 +164,13 @@ func (s *side) registrations(ctx context.Context) (all []pool.Registrations) {
 
 // read asks all servers for one key.
 func (s *side) read(ctx context.Context, key string) view {
-	request := func(ctx context.Context, server *servers.Server, timeout time.Duration) (pool.Entry, error) {
-		e, err := server.Pool.(pool.Reader).Read(ctx, pool.Request{Op: pool.Check, Name: key, Value: "read", Timeout: timeout})
+	request := func(ctx context.Context, server *servers.Server, timeout time.Duration) (protocol.Entry, error) {
+		e, err := server.Pool.(protocol.Reader).Read(ctx, protocol.Request{Op: protocol.Check, Name: key, Value: "read", Timeout: timeout})
 		switch {
 		case isOtherType(err):
-			return pool.Entry{}, nil
+			return protocol.Entry{}, nil
 		case e.Held && e.TTL == 0:
-			return pool.Entry{}, errNoTTL
+			return protocol.Entry{}, errNoTTL
 		}
 		return e, err
 	}

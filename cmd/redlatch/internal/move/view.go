@@ -4,8 +4,8 @@ import (
 	"maps"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/survey"
-	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -21,7 +21,7 @@ type holder struct {
 }
 
 // unnamedReaders stands for the readers of a server that cannot name them.
-var unnamedReaders = holder{value: pool.ReadersMarker}
+var unnamedReaders = holder{value: protocol.ReadersMarker}
 
 // A view contains the answers of one side about one lock.
 type view struct {
@@ -31,7 +31,7 @@ type view struct {
 }
 
 // viewOf sorts the keys in the replies by holder.
-func viewOf(rule quorum.Rule, replies []survey.Reply[pool.Entry]) view {
+func viewOf(rule quorum.Rule, replies []survey.Reply[protocol.Entry]) view {
 	v := view{rule: rule, keys: make(map[holder]survey.Keys)}
 	for i, r := range replies {
 		if r.Err != nil {
@@ -49,7 +49,7 @@ func viewOf(rule quorum.Rule, replies []survey.Reply[pool.Entry]) view {
 }
 
 // holdersOf returns the holders of one key.
-func holdersOf(e pool.Entry) (holders []holder) {
+func holdersOf(e protocol.Entry) (holders []holder) {
 	if e.Held && e.Readers == "" {
 		return []holder{{value: e.Value}}
 	}
@@ -59,7 +59,7 @@ func holdersOf(e pool.Entry) (holders []holder) {
 	return holders
 }
 
-// holders returns each client that might hold the lock, with the time until its lock expires, or pool.NoExpiry. It
+// holders returns each client that might hold the lock, with the time until its lock expires, or protocol.NoExpiry. It
 // returns none if too few servers have answered.
 func (v view) holders() map[holder]time.Duration {
 	if survey.Blocks(v.rule, v.failed) {
@@ -81,7 +81,7 @@ func (v view) possibleKeys(h holder) survey.Keys {
 		maps.Copy(keys, v.keys[unnamedReaders])
 	}
 	for _, i := range v.failed.Nodes() {
-		keys[i] = pool.NoExpiry // the other keys then determine the time
+		keys[i] = protocol.NoExpiry // the other keys then determine the time
 	}
 	return keys
 }
@@ -93,5 +93,5 @@ func (v view) protects(h holder, d time.Duration) bool {
 	if !blocked || h == unnamedReaders {
 		return false
 	}
-	return left == pool.NoExpiry || left >= d-skew
+	return left == protocol.NoExpiry || left >= d-skew
 }

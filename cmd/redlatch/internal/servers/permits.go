@@ -7,7 +7,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // ErrPermitsDenied is returned by [Server.Permits] if the user may not read the keys of the permits.
@@ -20,7 +20,7 @@ func (s *Server) Permits(ctx context.Context, timeout time.Duration, name string
 	if _, err := s.permitsUpTo(ctx, timeout, name, 1); err != nil {
 		return nil, err
 	}
-	return s.permitsUpTo(ctx, timeout, name, pool.MaxPermits-1)
+	return s.permitsUpTo(ctx, timeout, name, protocol.MaxPermits-1)
 }
 
 // permitsUpTo implements [Server.Permits] for the permits from 1 to last.
@@ -30,7 +30,7 @@ func (s *Server) permitsUpTo(ctx context.Context, timeout time.Duration, name st
 	pipeline := s.client.Pipeline()
 	lengths := make(map[string]*redis.IntCmd)
 	for permit := 1; permit <= last; permit++ {
-		key := pool.PermitKey(name, permit)
+		key := protocol.PermitKey(name, permit)
 		lengths[key] = pipeline.StrLen(ctx, key)
 	}
 	switch _, err := pipeline.Exec(ctx); {

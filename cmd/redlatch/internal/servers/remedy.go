@@ -8,7 +8,7 @@ import (
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/lock/request"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // remedies maps Redis error codes to advice on which command-line flag fixes the error.
@@ -38,7 +38,7 @@ func remedyOf(err error) string {
 			return " (" + r.remedy + ")"
 		}
 	}
-	if remedy, _ := pool.Remedy(err); remedy != "" {
+	if remedy, _ := protocol.Remedy(err); remedy != "" {
 		return " (" + wording.Constant(remedy) + ")"
 	}
 	return ""

@@ -8,7 +8,7 @@ import (
 
 	"github.com/alicebob/miniredis/v2"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // An outer run removes REDLATCH_PASSWORD, so the advice must not name that variable.
@@ -46,7 +46,7 @@ func TestRemedyForSilence(t *testing.T) {
 		if test.contact {
 			c.Ping(t.Context())
 		}
-		silence := pool.NoAnswer(time.Second)
+		silence := protocol.NoAnswer(time.Second)
 		for _, got := range []string{c.ErrorTexts([]error{silence}), c.Servers[0].ErrorText(silence), c.Style().Remedy(silence)} {
 			if strings.Contains(got, "use rediss://") != test.suggests {
 				t.Errorf("%+v: got %q", test, got)

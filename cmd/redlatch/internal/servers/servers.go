@@ -13,6 +13,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/display"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
 	"github.com/redlatch/redlatch/quorum"
@@ -196,8 +197,8 @@ func (c *Configuration) Close() {
 
 // Records is the interface for reading and changing any lock on a server, no matter which client holds it.
 type Records interface {
-	Record(ctx context.Context, timeout time.Duration, name string) (pool.Record, error)
-	ForceRelease(ctx context.Context, timeout time.Duration, name, owner, value string, extraTTL time.Duration) (pool.Answer, error)
+	Record(ctx context.Context, timeout time.Duration, name string) (protocol.Record, error)
+	ForceRelease(ctx context.Context, timeout time.Duration, name, owner, value string, extraTTL time.Duration) (protocol.Answer, error)
 }
 
 // Records gives access to the locks on the server.

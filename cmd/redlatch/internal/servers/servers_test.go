@@ -13,7 +13,7 @@ import (
 	"github.com/alicebob/miniredis/v2"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -144,7 +144,7 @@ func canceled() context.Context {
 
 func TestPingNamesFailingServers(t *testing.T) {
 	working, locked := miniredis.RunT(t), miniredis.RunT(t)
-	all := []string{working.Addr(), pooltest.UnusedAddr(t), locked.Addr()}
+	all := []string{working.Addr(), protocoltest.UnusedAddr(t), locked.Addr()}
 	locked.RequireAuth("secret")
 	ping := func(list string, access Access) error {
 		c, err := New(list, access)

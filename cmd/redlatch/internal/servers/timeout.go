@@ -7,8 +7,8 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/survey"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // SpareTimeout is how long [Ask] waits for a server that the quorum can do without.
@@ -96,11 +96,11 @@ func (c *Configuration) CloseInterrupted(l *redlatch.Locker, name string, d time
 
 // responds reports whether a quorum of the servers answers a request that changes nothing.
 func (c *Configuration) responds(ctx context.Context, name string) bool {
-	check := func(ctx context.Context, s *Server, timeout time.Duration) (pool.Answer, error) {
-		return s.Pool.Ask(ctx, pool.Request{Op: pool.Check, Name: name, Value: "check", Timeout: timeout})
+	check := func(ctx context.Context, s *Server, timeout time.Duration) (protocol.Answer, error) {
+		return s.Pool.Ask(ctx, protocol.Request{Op: protocol.Check, Name: name, Value: "check", Timeout: timeout})
 	}
-	answered := func(replies []Reply[pool.Answer]) bool {
-		return Agree(c, replies, func(pool.Answer) bool { return true })
+	answered := func(replies []Reply[protocol.Answer]) bool {
+		return Agree(c, replies, func(protocol.Answer) bool { return true })
 	}
 	s := surveyOf(c, check, answered)
 	s.Spare = nil

@@ -11,18 +11,18 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/quorum"
 )
 
 // simulated returns a configuration of n simulated servers.
-func simulated(n int, nodeTimeout time.Duration) (*Configuration, []*pooltest.Faulty) {
+func simulated(n int, nodeTimeout time.Duration) (*Configuration, []*protocoltest.Faulty) {
 	c := &Configuration{from: quorum.First(n), nodeTimeout: nodeTimeout}
-	var pools []*pooltest.Faulty
+	var pools []*protocoltest.Faulty
 	for range n {
-		p := pooltest.Wrap(memory.New())
+		p := protocoltest.Wrap(memory.New())
 		pools, c.Servers = append(pools, p), append(c.Servers, &Server{Pool: p})
 	}
 	return c, pools

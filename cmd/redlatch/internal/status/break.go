@@ -9,7 +9,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/internal/owner"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // extraTTL returns the time that Break adds to the expiry of the lock. Without the extra time, the lock could expire
@@ -52,13 +52,13 @@ var errChanged = errors.New("another client has acquired the lock meanwhile, so 
 // forceRelease overwrites the value of the lock's key on all servers, so that the holder can no longer renew the lock.
 // It returns how much longer that client might believe that it holds the lock.
 func forceRelease(ctx context.Context, c *servers.Configuration, l Lock, value string) (time.Duration, error) {
-	request := func(ctx context.Context, s *servers.Server, timeout time.Duration) (pool.Answer, error) {
+	request := func(ctx context.Context, s *servers.Server, timeout time.Duration) (protocol.Answer, error) {
 		return s.Records().ForceRelease(ctx, timeout, l.Name, l.Owner, value, extraTTL(c))
 	}
-	changed := func(a pool.Answer) bool { return a.State == pool.Yes && a.TTL > 0 }
-	won := func(replies []servers.Reply[pool.Answer]) bool { return servers.Agree(c, replies, changed) }
-	replies := servers.Ask(ctx, c, request, func(replies []servers.Reply[pool.Answer]) bool {
-		return won(replies) || servers.Agree(c, replies, func(a pool.Answer) bool { return !changed(a) })
+	changed := func(a protocol.Answer) bool { return a.State == protocol.Yes && a.TTL > 0 }
+	won := func(replies []servers.Reply[protocol.Answer]) bool { return servers.Agree(c, replies, changed) }
+	replies := servers.Ask(ctx, c, request, func(replies []servers.Reply[protocol.Answer]) bool {
+		return won(replies) || servers.Agree(c, replies, func(a protocol.Answer) bool { return !changed(a) })
 	})
 	ttl, errs := time.Duration(0), make([]error, len(replies))
 	for i, r := range replies {

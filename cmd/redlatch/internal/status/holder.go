@@ -5,8 +5,8 @@ import (
 
 	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/survey"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // randomValue matches the values of redsync, and those of redlatch without an owner.
@@ -30,12 +30,12 @@ func NamesHolder(value string) bool {
 }
 
 // hasSign reports whether a value comes from redlatch: it has the sign, or stands for readers.
-func hasSign(value string) bool { return owner.IsSigned(value) || value == pool.ReadersMarker }
+func hasSign(value string) bool { return owner.IsSigned(value) || value == protocol.ReadersMarker }
 
 // holderOf returns the text with which the holder of l names itself, by default "HOST/PID". It returns "" unless the key
 // has the exact form of a lock of redlatch, so that the result is never a part of other data.
 func holderOf(l survey.Lock) string {
-	if l.TTL == pool.NoExpiry && owner.Time(l.Value).IsZero() {
+	if l.TTL == protocol.NoExpiry && owner.Time(l.Value).IsZero() {
 		return ""
 	}
 	if text, _ := owner.Text(l.Value); text != "" {

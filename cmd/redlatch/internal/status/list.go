@@ -9,8 +9,8 @@ import (
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/survey"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // A Row is the state of one lock in a [Listing]. Its JSON fields have the same meaning as those of a [Lock].
@@ -79,7 +79,7 @@ func List(ctx context.Context, c *servers.Configuration, filter Filter, progress
 			value := s.Value[name].Value
 			recognized = recognized || hasSign(value) || owner.IsRedsync(value)
 			if value == lock.Value {
-				tokens = append(tokens, pool.Token(s.Value, name))
+				tokens = append(tokens, protocol.Token(s.Value, name))
 			}
 		}
 		l.Rows = append(l.Rows, Row{
@@ -94,7 +94,7 @@ func List(ctx context.Context, c *servers.Configuration, filter Filter, progress
 // Scan returns the string keys of one server that begin with prefix. The timeout applies to each reply. For progress,
 // see [List].
 func Scan(ctx context.Context, s *servers.Server, timeout time.Duration, prefix string, progress func(keys int)) (survey.Scan, error) {
-	return scan(ctx, s, timeout, prefix, func(page []pool.Entry) []pool.Entry {
+	return scan(ctx, s, timeout, prefix, func(page []protocol.Entry) []protocol.Entry {
 		progress(len(page))
 		return page
 	})
@@ -102,18 +102,18 @@ func Scan(ctx context.Context, s *servers.Server, timeout time.Duration, prefix 
 
 // ScanSigned is like Scan, but returns only the keys whose values come from redlatch.
 func ScanSigned(ctx context.Context, s *servers.Server, timeout time.Duration, prefix string) (survey.Scan, error) {
-	return scan(ctx, s, timeout, prefix, func(page []pool.Entry) []pool.Entry {
-		return slices.DeleteFunc(page, func(e pool.Entry) bool { return !hasSign(e.Value) })
+	return scan(ctx, s, timeout, prefix, func(page []protocol.Entry) []protocol.Entry {
+		return slices.DeleteFunc(page, func(e protocol.Entry) bool { return !hasSign(e.Value) })
 	})
 }
 
 // scan returns the entries that the function choose selects from each reply. Any goroutine can call that function.
-func scan(ctx context.Context, s *servers.Server, timeout time.Duration, prefix string, choose func([]pool.Entry) []pool.Entry) (survey.Scan, error) {
+func scan(ctx context.Context, s *servers.Server, timeout time.Duration, prefix string, choose func([]protocol.Entry) []protocol.Entry) (survey.Scan, error) {
 	var mu sync.Mutex
 	entries := make(survey.Scan)
 	silent := s.PingMasters(ctx)
-	req := pool.Request{Op: pool.Check, Name: prefix, Value: "scan", Timeout: timeout}
-	err := s.Pool.(pool.Reader).Scan(ctx, req, func(page []pool.Entry) {
+	req := protocol.Request{Op: protocol.Check, Name: prefix, Value: "scan", Timeout: timeout}
+	err := s.Pool.(protocol.Reader).Scan(ctx, req, func(page []protocol.Entry) {
 		chosen := choose(page)
 		mu.Lock()
 		defer mu.Unlock()

@@ -8,7 +8,7 @@ import (
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/internal/display"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // maxMatches is the maximum length of Matches.Names.
@@ -55,7 +55,7 @@ func Search(ctx context.Context, c *servers.Configuration, locks []Lock) {
 		switch {
 		case listing.Complete:
 		case limited.Err() != nil:
-			m.Error = c.Explain(pool.NoAnswer(c.Patience())).Error()
+			m.Error = c.Explain(protocol.NoAnswer(c.Patience())).Error()
 		default:
 			m.Error = c.ErrorTexts(listing.Errors)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/message"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/survey"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -21,8 +22,8 @@ func Query(ctx context.Context, c *servers.Configuration, name string) Lock {
 	return QueryAll(ctx, c, []string{name})[0]
 }
 
-func ask(ctx context.Context, c *servers.Configuration, request servers.Request[pool.Record]) []servers.Reply[pool.Record] {
-	return servers.Ask(ctx, c, request, func(replies []servers.Reply[pool.Record]) bool {
+func ask(ctx context.Context, c *servers.Configuration, request servers.Request[protocol.Record]) []servers.Reply[protocol.Record] {
+	return servers.Ask(ctx, c, request, func(replies []servers.Reply[protocol.Record]) bool {
 		return judge(c, replies).Settled()
 	})
 }
@@ -72,16 +73,16 @@ func (s *silences) query(ctx context.Context, c *servers.Configuration, name str
 		addresses[m.server] = m.address
 		return s.errs[m]
 	}
-	replies := ask(ctx, c, func(ctx context.Context, server *servers.Server, timeout time.Duration) (pool.Record, error) {
+	replies := ask(ctx, c, func(ctx context.Context, server *servers.Server, timeout time.Duration) (protocol.Record, error) {
 		if err := skip(master{server, ""}); err != nil {
-			return pool.Record{}, err
+			return protocol.Record{}, err
 		}
 		address, err := server.Master(ctx, name)
 		if err == nil {
 			err = skip(master{server, address})
 		}
 		if err != nil {
-			return pool.Record{}, err
+			return protocol.Record{}, err
 		}
 		return server.Records().Record(ctx, timeout, name)
 	})

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // A hung server costs one timeout for all names. Slow servers have the whole timeout for each name.
@@ -46,19 +46,19 @@ func TestQueryAll(t *testing.T) {
 
 // A pagedServer reports one lock on each of ten pages.
 type pagedServer struct {
-	pool.Reader
+	protocol.Reader
 	delay time.Duration
 }
 
-func (s pagedServer) Scan(ctx context.Context, req pool.Request, page func([]pool.Entry)) error {
+func (s pagedServer) Scan(ctx context.Context, req protocol.Request, page func([]protocol.Entry)) error {
 	for i := range 10 {
 		if err := (slowServer{delay: min(s.delay, req.Timeout)}).wait(ctx); err != nil {
 			return err
 		}
 		if s.delay > req.Timeout {
-			return pool.NoAnswer(req.Timeout)
+			return protocol.NoAnswer(req.Timeout)
 		}
-		page([]pool.Entry{{Name: strconv.Itoa(i), Held: true, Value: holder, TTL: time.Minute}})
+		page([]protocol.Entry{{Name: strconv.Itoa(i), Held: true, Value: holder, TTL: time.Minute}})
 	}
 	return nil
 }

@@ -6,27 +6,27 @@ import (
 	"strings"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/survey"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // Shared reports whether readers hold the lock. Their number is 0 if the servers cannot report it.
-func (l Lock) Shared() bool { return l.Owner == pool.ReadersMarker }
+func (l Lock) Shared() bool { return l.Owner == protocol.ReadersMarker }
 
 // Shared is like [Lock.Shared].
-func (r Row) Shared() bool { return r.Owner == pool.ReadersMarker }
+func (r Row) Shared() bool { return r.Owner == protocol.ReadersMarker }
 
 // readerValues returns the sorted values of the readers that hold the lock: see [survey.Readers].
-func readerValues(c *servers.Configuration, replies []servers.Reply[pool.Record]) (values []string) {
-	byID := make(map[pool.ReaderIDs]string)
+func readerValues(c *servers.Configuration, replies []servers.Reply[protocol.Record]) (values []string) {
+	byID := make(map[protocol.ReaderIDs]string)
 	for _, reply := range replies {
 		for _, value := range reply.Value.Readers {
-			byID[pool.NewReaderIDs([]string{value})] = value
+			byID[protocol.NewReaderIDs([]string{value})] = value
 		}
 	}
 	ids, _ := survey.Readers(c.Rule(), entriesOf(replies))
 	for _, id := range ids {
-		values = append(values, byID[pool.ReaderIDs(id)])
+		values = append(values, byID[protocol.ReaderIDs(id)])
 	}
 	slices.Sort(values)
 	return values

@@ -5,8 +5,8 @@ import (
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/survey"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // maxLead is how far the clock behind a fencing token may differ from a client's, so that the token counts as a time.
@@ -28,7 +28,7 @@ type Age struct {
 // and a renewal creates it again with the time of that renewal. With --no-fence, a token is that of an earlier holder.
 func ageOf(l survey.Lock, tokens []int64, now time.Time) Age {
 	since := owner.Time(l.Value)
-	if since.IsZero() || owner.IsRetained(l.Value) || l.TTL > 0 && l.TTL <= pool.Reservation {
+	if since.IsZero() || owner.IsRetained(l.Value) || l.TTL > 0 && l.TTL <= protocol.Reservation {
 		return Age{}
 	}
 	var granted time.Time
@@ -39,7 +39,7 @@ func ageOf(l survey.Lock, tokens []int64, now time.Time) Age {
 			granted = t
 		}
 	}
-	if !granted.IsZero() && granted.Sub(since) < pool.MaxCounterTTL-maxLead {
+	if !granted.IsZero() && granted.Sub(since) < protocol.MaxCounterTTL-maxLead {
 		since = granted
 	}
 	held := max(0, now.Sub(since).Milliseconds())

@@ -9,36 +9,37 @@ import (
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/survey"
 	"github.com/redlatch/redlatch/pool"
 )
 
 func TestVerdict(t *testing.T) {
-	by := func(owner string, ttl time.Duration) pool.Record {
-		return pool.Record{Held: true, Owner: owner, TTL: ttl}
+	by := func(owner string, ttl time.Duration) protocol.Record {
+		return protocol.Record{Held: true, Owner: owner, TTL: ttl}
 	}
-	var free pool.Record
+	var free protocol.Record
 	const unreachable = "away"
-	down := pool.Record{Owner: unreachable}
+	down := protocol.Record{Owner: unreachable}
 	tests := []struct {
 		name    string
-		records []pool.Record
+		records []protocol.Record
 		want    survey.Verdict
 		owner   string
 		left    TTL
 	}{
-		{"one server, held", []pool.Record{by("a", 5*time.Second)}, Held, "a", 5000},
-		{"one server, free", []pool.Record{free}, Free, "", 0},
-		{"one server, unreachable", []pool.Record{down}, Unknown, "", 0},
-		{"a key without a value", []pool.Record{by("", time.Second)}, Held, "", 1000},
-		{"a key that never expires", []pool.Record{by("a", pool.NoExpiry)}, Held, "a", NoExpiry},
-		{"the time until a majority of the keys is left", []pool.Record{by("a", time.Second), by("a", 3*time.Second), by("a", 2*time.Second)}, Held, "a", 2000},
-		{"a majority", []pool.Record{by("a", time.Second), by("a", 3*time.Second), by("b", 9*time.Second)}, Held, "a", 1000},
-		{"a majority, and an unreachable server", []pool.Record{by("a", time.Second), by("a", 3*time.Second), down}, Held, "a", 1000},
-		{"two unreachable servers", []pool.Record{by("a", time.Second), down, down}, Unknown, "", 0},
-		{"a key on a minority", []pool.Record{by("a", time.Second), free, free}, Free, "", 0},
-		{"no client has a majority", []pool.Record{by("a", time.Second), by("b", time.Second), free}, Undecided, "", 0},
-		{"the unreachable server would decide", []pool.Record{by("a", time.Second), free, down}, Undecided, "", 0},
+		{"one server, held", []protocol.Record{by("a", 5*time.Second)}, Held, "a", 5000},
+		{"one server, free", []protocol.Record{free}, Free, "", 0},
+		{"one server, unreachable", []protocol.Record{down}, Unknown, "", 0},
+		{"a key without a value", []protocol.Record{by("", time.Second)}, Held, "", 1000},
+		{"a key that never expires", []protocol.Record{by("a", protocol.NoExpiry)}, Held, "a", NoExpiry},
+		{"the time until a majority of the keys is left", []protocol.Record{by("a", time.Second), by("a", 3*time.Second), by("a", 2*time.Second)}, Held, "a", 2000},
+		{"a majority", []protocol.Record{by("a", time.Second), by("a", 3*time.Second), by("b", 9*time.Second)}, Held, "a", 1000},
+		{"a majority, and an unreachable server", []protocol.Record{by("a", time.Second), by("a", 3*time.Second), down}, Held, "a", 1000},
+		{"two unreachable servers", []protocol.Record{by("a", time.Second), down, down}, Unknown, "", 0},
+		{"a key on a minority", []protocol.Record{by("a", time.Second), free, free}, Free, "", 0},
+		{"no client has a majority", []protocol.Record{by("a", time.Second), by("b", time.Second), free}, Undecided, "", 0},
+		{"the unreachable server would decide", []protocol.Record{by("a", time.Second), free, down}, Undecided, "", 0},
 	}
 	for _, test := range tests {
 		c, err := servers.New(strings.Join([]string{"a:1", "b:1", "c:1"}[:len(test.records)], ","), servers.Access{})
@@ -46,7 +47,7 @@ func TestVerdict(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		replies := make([]servers.Reply[pool.Record], len(test.records))
+		replies := make([]servers.Reply[protocol.Record], len(test.records))
 		for i, r := range test.records {
 			if replies[i].Value = r; r.Owner == unreachable {
 				replies[i].Err = pool.ErrNoAnswer

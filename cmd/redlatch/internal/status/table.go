@@ -48,7 +48,7 @@ func (r Row) leftText() string {
 	return wording.Duration(r.TTL.Duration())
 }
 
-// digest matches the text that pool.Entry has instead of a long value. The group is the length of the value.
+// digest matches the text that protocol.Entry has instead of a long value. The group is the length of the value.
 var digest = regexp.MustCompile(`^[0-9a-f]{40} (\d{3,})$`)
 
 // value returns the value of a foreign key, or its length if the scan has left out the value.

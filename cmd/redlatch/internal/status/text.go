@@ -7,7 +7,7 @@ import (
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/display"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 // maxShown is the maximum number of readers, and of waiting clients, that String lists.
@@ -88,7 +88,7 @@ func (l Lock) DiscreetlyHeldBy() string {
 
 // heldBy implements [Lock.HeldBy] for the value of a key.
 func heldBy(value string, readers int) string {
-	if value == pool.ReadersMarker {
+	if value == protocol.ReadersMarker {
 		return "held by " + readersText(readers)
 	}
 	if isRetained(value) {

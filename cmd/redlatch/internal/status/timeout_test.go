@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/internal/survey"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // A slowServer answers after a delay. Its lock has the given owner, or is free.
@@ -32,15 +33,15 @@ func (s slowServer) wait(ctx context.Context) error {
 	}
 }
 
-func (s slowServer) Record(ctx context.Context, _ time.Duration, _ string) (pool.Record, error) {
-	return pool.Record{Held: s.owner != "", Owner: s.owner}, s.wait(ctx)
+func (s slowServer) Record(ctx context.Context, _ time.Duration, _ string) (protocol.Record, error) {
+	return protocol.Record{Held: s.owner != "", Owner: s.owner}, s.wait(ctx)
 }
 
-func (s slowServer) ForceRelease(ctx context.Context, _ time.Duration, _, owner, _ string, _ time.Duration) (pool.Answer, error) {
+func (s slowServer) ForceRelease(ctx context.Context, _ time.Duration, _, owner, _ string, _ time.Duration) (protocol.Answer, error) {
 	if owner != s.owner {
-		return pool.Answer{State: pool.Absent}, s.wait(ctx)
+		return protocol.Answer{State: protocol.Absent}, s.wait(ctx)
 	}
-	return pool.Answer{State: pool.Yes, TTL: time.Second}, s.wait(ctx)
+	return protocol.Answer{State: protocol.Yes, TTL: time.Second}, s.wait(ctx)
 }
 
 // threeServers returns a configuration whose pools the caller must replace.
@@ -88,8 +89,8 @@ func TestBreakWithHungMinority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		defer time.Sleep(time.Hour) // lets the pending release end
 		for i, s := range c.Servers {
-			p := pooltest.Wrap(memory.New())
-			if _, err := p.Ask(t.Context(), pool.Request{Op: pool.Acquire, Name: "night", Value: "a", Expiry: time.Minute}); err != nil {
+			p := protocoltest.Wrap(memory.New())
+			if _, err := p.Ask(t.Context(), protocol.Request{Op: protocol.Acquire, Name: "night", Value: "a", Expiry: time.Minute}); err != nil {
 				t.Fatal(err)
 			}
 			if s.Pool = p; i == 0 {

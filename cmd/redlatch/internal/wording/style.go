@@ -43,7 +43,7 @@ var words = strings.NewReplacer(
 	"context deadline exceeded", "timed out",
 )
 
-// Constant returns a constant text of the library, such as the result of pool.Remedy, in the words of the command. The
+// Constant returns a constant text of the library, such as the result of protocol.Remedy, in the words of the command. The
 // text must not contain a name or any other value.
 func Constant(text string) string { return message.Constant(text).Word(Style) }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/message"
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 func TestDuration(t *testing.T) {
@@ -47,8 +47,8 @@ func TestStyle(t *testing.T) {
 		{message.Errorf("use WithStartDelay(%v) or longer", 16*time.Second), "use --start-delay 16s or longer"},
 		{message.Errorf(`each name, as WithPrefix("app:{redlatch}:") does`), "each name, as in 'app:{redlatch}:job'"},
 		{message.Errorf("the expiry is %v", 100*time.Microsecond), "the expiry is 100µs"},
-		{pool.NotSent(pool.NoAnswer(400 * time.Millisecond)), "no answer within 0.4s"},
-		{pool.Quarantined(time.Hour), "QUARANTINE the restart guard allows no new locks on this server for another 1h"},
+		{protocol.NotSent(protocol.NoAnswer(400 * time.Millisecond)), "no answer within 0.4s"},
+		{protocol.Quarantined(time.Hour), "QUARANTINE the restart guard allows no new locks on this server for another 1h"},
 		{message.Errorf("%v: %w", message.Node(1), context.DeadlineExceeded), "b-90s:1: timed out"},
 		{message.Errorf("%v: %s", message.Node(2), value), "node #2: " + value},
 		{message.Errorf("WithGrace: %w", errors.New(value)), "--grace: " + value},

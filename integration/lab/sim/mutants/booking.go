@@ -32,14 +32,14 @@ var bookingMutants = []mutant{
 	},
 	{
 		"grant as reservation", "a grant sets the key only for as long as a reservation",
-		[]edit{{serverBooking, "TTL: b.expiry", "TTL: pool.Reservation"}}, 500,
+		[]edit{{serverBooking, "TTL: b.expiry", "TTL: protocol.Reservation"}}, 500,
 	},
 	{
 		"grant without fence", "a client that needs a fencing token books the lock",
-		[]edit{{clientBooking, "!k.Fenced && ", ""}, {"pool/booking.go", "h == withQueue", "h&withQueue != 0"}}, 2000,
+		[]edit{{clientBooking, "!k.Fenced && ", ""}, {"internal/protocol/booking.go", "h == withQueue", "h&withQueue != 0"}}, 2000,
 	},
 	{
 		"grant without guard", "a client with the restart guard books the lock",
-		[]edit{{clientBooking, "k.Guard == 0 && ", ""}, {"pool/booking.go", "h == withQueue", "h&withQueue != 0"}}, 2000,
+		[]edit{{clientBooking, "k.Guard == 0 && ", ""}, {"internal/protocol/booking.go", "h == withQueue", "h&withQueue != 0"}}, 2000,
 	},
 }

@@ -7,7 +7,7 @@ var failoverMutants = []mutant{
 		[]edit{
 			{"internal/lock/node/node.go", "import (", "import (\n\t\"github.com/redlatch/redlatch/internal/lock/ledger\""},
 			{"internal/lock/node/node.go", "\treporter reporter\n", "\treporter reporter\n\tRepeat atomic.Pointer[func()]\n"},
-			{"internal/lock/node/node.go", "n.trackSilence(ctx, &req)\n", "n.trackSilence(ctx, &req)\n\tif req.Op == pool.Release && a.State == pool.Yes {\n\t\tq := &request.Spec{Request: req.Request, Limits: request.HardLimit(req.Limits.Timeout)}\n\t\trepeat := func() { n.AddPending(ctx, q, ledger.Ledger{}.Owed(q)) }\n\t\tn.Repeat.Store(&repeat)\n\t}\n"},
+			{"internal/lock/node/node.go", "n.trackSilence(ctx, &req)\n", "n.trackSilence(ctx, &req)\n\tif req.Op == protocol.Release && a.State == protocol.Yes {\n\t\tq := &request.Spec{Request: req.Request, Limits: request.HardLimit(req.Limits.Timeout)}\n\t\trepeat := func() { n.AddPending(ctx, q, ledger.Ledger{}.Owed(q)) }\n\t\tn.Repeat.Store(&repeat)\n\t}\n"},
 			{"internal/lock/line/subscriptions.go", "s.uses[i].joined.lost()\n", "s.uses[i].joined.lost()\n\t\tif repeat := s.nodes.All[i].Repeat.Swap(nil); repeat != nil {\n\t\t\t(*repeat)()\n\t\t}\n"},
 		}, 10000,
 	},
@@ -21,11 +21,11 @@ var failoverMutants = []mutant{
 	},
 	{
 		"READONLY is a no", "a replica's refusal to extend a lock counts as a missing key",
-		[]edit{{"pool/conversation.go", "a.Resent = c.resent\n", "a.Resent = c.resent\n\tif c.Op == Extend && refusedWith(err, \"READONLY\") && errors.Is(err, ErrClosed) {\n\t\ta, err = Answer{State: Absent}, nil\n\t}\n"}}, 10000,
+		[]edit{{"internal/protocol/conversation.go", "a.Resent = c.resent\n", "a.Resent = c.resent\n\tif c.Op == Extend && refusedWith(err, \"READONLY\") && errors.Is(err, ErrClosed) {\n\t\ta, err = Answer{State: Absent}, nil\n\t}\n"}}, 10000,
 	},
 	{
 		"refusal is a grant", "the refusal of the restart guard counts as a grant, because it is not an error reply",
-		[]edit{{"pool/reply.go", "return Answer{}, refusal\n", "return Answer{State: Yes, Guarded: true}, nil\n"}}, 2000,
+		[]edit{{"internal/protocol/reply.go", "return Answer{}, refusal\n", "return Answer{State: Yes, Guarded: true}, nil\n"}}, 2000,
 	},
 	{
 		"guard watched after Close", "a closed Locker still asks the restart guard",

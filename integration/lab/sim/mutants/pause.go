@@ -29,7 +29,7 @@ var pauseMutants = []mutant{
 	},
 	{
 		"uptime taken as exact", "the pause ignores that the uptime can be a second too long",
-		[]edit{{"pool/look.go", "time.Duration(uptime-1)", "time.Duration(uptime)"}}, 5000,
+		[]edit{{"internal/protocol/look.go", "time.Duration(uptime-1)", "time.Duration(uptime)"}}, 5000,
 	},
 	{
 		"pause from the sighting", "the pause counts from the client's first look, however old the restart is",
@@ -61,7 +61,7 @@ var pauseMutants = []mutant{
 	},
 	{
 		"top-up pauses", "a holder does not set its key on a server that pauses",
-		[]edit{{"internal/lock/node/node.go", "\tif q.Call.Pause > 0 {\n", "\tif q.Op == pool.Acquire && q.Call.Pause == 0 && q.Guard == 0 && q.Waited > 24*time.Hour {\n\t\tlooking := *q\n\t\tlooking.Call.Pause = 8 * time.Second\n\t\tq = &looking\n\t}\n\tif q.Call.Pause > 0 {\n"}}, 5000,
+		[]edit{{"internal/lock/node/node.go", "\tif q.Call.Pause > 0 {\n", "\tif q.Op == protocol.Acquire && q.Call.Pause == 0 && q.Guard == 0 && q.Waited > 24*time.Hour {\n\t\tlooking := *q\n\t\tlooking.Call.Pause = 8 * time.Second\n\t\tq = &looking\n\t}\n\tif q.Call.Pause > 0 {\n"}}, 5000,
 	},
 	{
 		"pause uses up tries", "the tries of the drop-in's Lock count during a pause",

@@ -15,7 +15,7 @@ const simulatedReaders = "integration/lab/sim/readerset.go"
 var readerMutants = []mutant{
 	{
 		"reader without guard", "a reader does not ask for the restart guard",
-		[]edit{{"pool/readers.go", "req.Guard.Milliseconds()", "min(req.Guard.Milliseconds(), 1)"}}, 2000,
+		[]edit{{"internal/protocol/readers.go", "req.Guard.Milliseconds()", "min(req.Guard.Milliseconds(), 1)"}}, 2000,
 	},
 	{
 		"readers share a value", "all readers of a process have the same value",

@@ -6,15 +6,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
 // Run tests that the pool implements pool.Pool, and that its connections work. The open function must return a pool
 // whose client is connected to addr and is closed when the test ends.
 func Run(t *testing.T, open func(t testing.TB, addr string) redis.Pool) {
-	p := open(t, pooltest.NewServer(t).Addr())
+	p := open(t, protocoltest.NewServer(t).Addr())
 	if _, ok := p.(pool.Pool); !ok {
 		t.Errorf("got a %T, want a pool.Pool", p)
 	}
@@ -28,7 +29,7 @@ func Run(t *testing.T, open func(t testing.TB, addr string) redis.Pool) {
 				t.Errorf("SetNX: got %v, %v, want %v", got, err, want)
 			}
 		}
-		release := pool.Scripts()["release"]
+		release := protocol.Scripts()["release"]
 		for _, want := range []int64{1, -1} {
 			got, err := conn.Eval(redis.NewScript(1, release.Text, release.Hash), "name", "value")
 			if got != want || err != nil {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
 	"github.com/redlatch/redlatch/internal/goredis/goredistest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	goredis "github.com/redlatch/redlatch/redsync/redis/goredis/v8"
 )
 
@@ -34,7 +34,7 @@ func TestAssumedMarshalBinaryOfAStamp(t *testing.T) {
 }
 
 func TestAssumedFieldsOfCopies(t *testing.T) {
-	single := client.NewClient(&client.Options{Addr: pooltest.NewServer(t).Addr()})
+	single := client.NewClient(&client.Options{Addr: protocoltest.NewServer(t).Addr()})
 	defer single.Close()
 	goredistest.AssumeCopies(t, single, single.WithContext(t.Context()))
 	cluster := client.NewClusterClient(&client.ClusterOptions{})
@@ -46,7 +46,7 @@ func TestAssumedFieldsOfCopies(t *testing.T) {
 }
 
 func TestAssumedErrorOfAClosedClient(t *testing.T) {
-	c := client.NewClient(&client.Options{Addr: pooltest.NewServer(t).Addr()})
+	c := client.NewClient(&client.Options{Addr: protocoltest.NewServer(t).Addr()})
 	c.Close()
 	drivertest.AssumeClosed(t, goredis.NewPool(c).(pool.Pool))
 }

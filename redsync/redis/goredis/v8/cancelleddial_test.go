@@ -10,8 +10,8 @@ import (
 
 	client "github.com/go-redis/redis/v8"
 
-	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 )
 
 // An afterCommand is a hook that runs when a single command has returned.
@@ -41,15 +41,15 @@ func TestReleaseOutlastsTheCancelledDialOfAnotherCommand(t *testing.T) {
 		}
 		return new(net.Dialer).DialContext(ctx, network, addr)
 	}
-	c := client.NewClient(&client.Options{Addr: pooltest.NewServer(t).Addr(), Dialer: dial, PoolSize: 1, MaxRetries: -1, ReadTimeout: time.Hour})
+	c := client.NewClient(&client.Options{Addr: protocoltest.NewServer(t).Addr(), Dialer: dial, PoolSize: 1, MaxRetries: -1, ReadTimeout: time.Hour})
 	node := opened(t, c)
 	if err := c.Get(other, "data").Err(); !errors.Is(err, context.Canceled) {
 		t.Fatalf("got %v, want a cancelled dial", err)
 	}
 	c.AddHook(afterCommand{run: sync.OnceFunc(func() { close(releaseFailed) })})
 
-	a, err := node.Ask(t.Context(), pool.Request{Op: pool.Release, Name: "lock", Value: "value", Timeout: time.Minute})
-	if err != nil || a.State != pool.Absent || a.Resent {
+	a, err := node.Ask(t.Context(), protocol.Request{Op: protocol.Release, Name: "lock", Value: "value", Timeout: time.Minute})
+	if err != nil || a.State != protocol.Absent || a.Resent {
 		t.Errorf("got %+v and %v, want the answer to a single copy", a, err)
 	}
 }

@@ -9,8 +9,8 @@ import (
 	client "github.com/go-redis/redis/v8"
 
 	"github.com/redlatch/redlatch/internal/goredis/goredistest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/redsync/internal/dual/dualtest"
 	"github.com/redlatch/redlatch/redsync/redis"
 	"github.com/redlatch/redlatch/redsync/redis/goredis/v8"
@@ -71,7 +71,7 @@ var kinds = map[string]goredistest.Kind{
 
 func TestConformance(t *testing.T) { goredistest.RunKinds(t, kinds) }
 
-func TestCommandCount(t *testing.T) { pooltest.RunCommands(t, kinds["plain"]) }
+func TestCommandCount(t *testing.T) { protocoltest.RunCommands(t, kinds["plain"]) }
 
 func TestGivenUp(t *testing.T) {
 	goredistest.RunGivenUp(t, func(t testing.TB, dial func() (net.Conn, error)) pool.Pool {

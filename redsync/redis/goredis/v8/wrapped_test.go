@@ -8,8 +8,8 @@ import (
 	client "github.com/go-redis/redis/v8"
 
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/redsync/redis/goredis/v8"
 )
 
@@ -57,8 +57,8 @@ func TestWrappedMethods(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
-	single := newClient(t, pooltest.UnusedAddr(t))
-	failover := client.NewFailoverClient(&client.FailoverOptions{SentinelAddrs: []string{pooltest.UnusedAddr(t)}, PoolSize: 7})
+	single := newClient(t, protocoltest.UnusedAddr(t))
+	failover := client.NewFailoverClient(&client.FailoverOptions{SentinelAddrs: []string{protocoltest.UnusedAddr(t)}, PoolSize: 7})
 	defer failover.Close()
 	ring := client.NewRing(&client.RingOptions{})
 	defer ring.Close()

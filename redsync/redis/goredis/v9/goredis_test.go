@@ -7,8 +7,8 @@ import (
 
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
 	"github.com/redlatch/redlatch/internal/goredis/goredistest"
+	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/redsync/internal/dual/dualtest"
 	"github.com/redlatch/redlatch/redsync/redis"
 	"github.com/redlatch/redlatch/redsync/redis/goredis/v9"
@@ -28,7 +28,7 @@ var kinds = map[string]goredistest.Kind{
 
 func TestConformance(t *testing.T) { goredistest.RunKinds(t, kinds) }
 
-func TestCommandCount(t *testing.T) { pooltest.RunCommands(t, kinds["plain"]) }
+func TestCommandCount(t *testing.T) { protocoltest.RunCommands(t, kinds["plain"]) }
 
 func TestNewPoolOfNil(t *testing.T) {
 	var none *client.Client
