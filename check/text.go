@@ -7,7 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/display"
 )
 
 // columns is the maximum number of nodes in one table.
@@ -35,7 +35,7 @@ func (r Report) String() string {
 	if len(r.Others) > 0 {
 		rows := [][]string{{"clients use", "which is", "registered on"}}
 		for _, c := range r.Others {
-			rows = append(rows, []string{c.Text, string(c.Is), numbers(c.Nodes)})
+			rows = append(rows, []string{c.Text, string(c.Is), display.Nodes(c.Nodes)})
 		}
 		writeTable(&b, rows)
 		b.WriteByte('\n')
@@ -56,7 +56,7 @@ func nodeTable(nodes []NodeReport) [][]string {
 		name string
 		of   func(n NodeReport) string
 	}{
-		{"server", func(n NodeReport) string { return numbers([]int{n.Node}) }},
+		{"server", func(n NodeReport) string { return display.Nodes([]int{n.Node}) }},
 		{"answers", func(n NodeReport) string {
 			if n.Error != "" {
 				return "no"
@@ -87,7 +87,7 @@ func nodeTable(nodes []NodeReport) [][]string {
 			if n.Replicas < 0 {
 				return ""
 			}
-			if m := n.MinReplicas; limitsWrites(m) {
+			if m := n.MinReplicas; m.LimitsWrites() {
 				return fmt.Sprintf("%d, needs %d within %v", n.Replicas, m.ToWrite, m.MaxLag)
 			}
 			return fmt.Sprint(n.Replicas)
@@ -96,7 +96,7 @@ func nodeTable(nodes []NodeReport) [][]string {
 			if n.Clock == nil {
 				return ""
 			}
-			return fmt.Sprintf("%s ± %s", signed(n.Clock.Offset), brief(n.Clock.Error))
+			return fmt.Sprintf("%s ± %s", signed(n.Clock.Offset), display.Duration(n.Clock.Error))
 		}},
 		{"locks", func(n NodeReport) string { return string(n.Locks.State) }},
 		{"wait queue", func(n NodeReport) string { return string(n.Queue.State) }},
@@ -150,7 +150,7 @@ func durationOr(d time.Duration) string {
 // shortened returns the first 12 characters of id, which are enough to tell identifiers apart.
 func shortened(id string) string { return fmt.Sprintf("%.12s", id) }
 
-func memoryOf(m protocol.Memory) string {
+func memoryOf(m Memory) string {
 	used := "?"
 	if m.Used >= 0 {
 		used = megabytes(m.Used)
@@ -168,36 +168,14 @@ func megabytes(n int64) string { return fmt.Sprintf("%.1f MB", float64(n)/1e6) }
 
 func signed(d time.Duration) string {
 	if d < 0 {
-		return "-" + brief(-d)
+		return "-" + display.Duration(-d)
 	}
-	return "+" + brief(d)
-}
-
-// brief formats d with about three significant digits.
-func brief(d time.Duration) string {
-	switch {
-	case d >= 10*time.Second:
-		return d.Round(time.Second).String()
-	case d >= time.Second:
-		return d.Round(10 * time.Millisecond).String()
-	case d >= time.Millisecond:
-		return d.Round(100 * time.Microsecond).String()
-	}
-	return d.Round(time.Microsecond).String()
+	return "+" + display.Duration(d)
 }
 
 func (f Finding) about() string {
 	if len(f.Nodes) == 0 {
 		return ""
 	}
-	return numbers(f.Nodes) + ": "
-}
-
-// numbers formats the indices of nodes: "#0 #2".
-func numbers(nodes []int) string {
-	var all []string
-	for _, i := range nodes {
-		all = append(all, fmt.Sprint("#", i))
-	}
-	return strings.Join(all, " ")
+	return display.Nodes(f.Nodes) + ": "
 }

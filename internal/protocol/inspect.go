@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redlatch/redlatch/check"
 	"github.com/redlatch/redlatch/internal/driver/role"
 )
 
@@ -20,12 +21,12 @@ type Inspector interface {
 
 	// Inspect returns information about the node, such as its version and its memory. If the node
 	// does not report some of this information, Inspect marks the corresponding fields as unknown
-	// (see [Inspection]) and returns no error.
+	// (see [check.Inspection]) and returns no error.
 	//
 	// The timeout applies to each command that Inspect sends. If the node does not reply in time,
 	// Inspect stops. It then returns an error together with the information that it has already
 	// received.
-	Inspect(ctx context.Context, timeout time.Duration) (Inspection, error)
+	Inspect(ctx context.Context, timeout time.Duration) (check.Inspection, error)
 
 	// DryRun tests whether the node would serve req, but does not acquire the lock. The operation
 	// of req must be Acquire. DryRun returns nil if this client is allowed to acquire, extend and
@@ -51,57 +52,6 @@ type Inspector interface {
 	Guard(ctx context.Context, timeout time.Duration, name string, d time.Duration) error
 }
 
-// An Inspection describes a node. Unknown strings are empty, and unknown numbers are -1.
-type Inspection struct {
-	Server  string `json:"server"` // for example "redis" or "valkey"
-	Version string `json:"version"`
-	Mode    string `json:"mode"`    // "standalone", "cluster" or "sentinel"
-	Role    string `json:"role"`    // "master" or "replica"
-	RunID   string `json:"run_id"`  // identifies the server process
-	History string `json:"history"` // the replication ID, which replicas share with their master
-
-	Uptime time.Duration `json:"uptime_ns"` // in whole seconds
-
-	Persistence Persistence `json:"persistence"`
-	Memory      Memory      `json:"memory"`
-
-	Replicas    int          `json:"replicas"`               // the number of connected replicas
-	MinReplicas *MinReplicas `json:"min_replicas,omitempty"` // nil if unknown
-
-	ClusterTimeout time.Duration `json:"cluster_timeout_ns,omitempty"` // cluster-node-timeout; 0 if unknown, or without a cluster
-
-	RoundTrip time.Duration `json:"round_trip_ns"`   // shortest of several round trips; 0 if the node has not replied
-	Clock     *Clock        `json:"clock,omitempty"` // nil if unknown
-}
-
-// Persistence describes what a server writes to disk. Unknown fields are empty.
-type Persistence struct {
-	Log       string `json:"log"`       // "yes" if the server writes an append-only file, or "no"
-	Fsync     string `json:"fsync"`     // when the server syncs that file to disk: "always", "everysec" or "no"
-	Snapshots string `json:"snapshots"` // when the server saves a snapshot, such as "3600 1 300 100", or "no"
-}
-
-// Memory describes the memory of a server.
-type Memory struct {
-	Used   int64  `json:"used"`   // bytes
-	Max    int64  `json:"max"`    // the limit in bytes; 0 means no limit
-	Policy string `json:"policy"` // what the server does at the limit, such as "noeviction" or "allkeys-lru"
-}
-
-// MinReplicas describes when a master refuses writes: if fewer than ToWrite replicas have answered
-// within MaxLag. If either field is 0, the master accepts writes without any replica.
-type MinReplicas struct {
-	ToWrite int           `json:"to_write"`   // min-replicas-to-write
-	MaxLag  time.Duration `json:"max_lag_ns"` // min-replicas-max-lag, in whole seconds
-}
-
-// A Clock compares a node's clock with the clock of this machine. The Offset is positive if the
-// node's clock is ahead. The Offset can be wrong by up to Error, which is half a round trip.
-type Clock struct {
-	Offset time.Duration `json:"offset_ns"`
-	Error  time.Duration `json:"error_ns"`
-}
-
 var _ Inspector = (*Redis)(nil)
 
 // clockReadings is the number of times that Inspect reads the server's clock. The reading with the
@@ -123,9 +73,9 @@ var (
 )
 
 // Inspect implements [Inspector].
-func (r *Redis) Inspect(ctx context.Context, timeout time.Duration) (Inspection, error) {
-	i := inspecting{redis: r, ctx: ctx, timeout: timeout, Inspection: Inspection{
-		Uptime: -1, Replicas: -1, Memory: Memory{Used: -1, Max: -1},
+func (r *Redis) Inspect(ctx context.Context, timeout time.Duration) (check.Inspection, error) {
+	i := inspecting{redis: r, ctx: ctx, timeout: timeout, Inspection: check.Inspection{
+		Uptime: -1, Replicas: -1, Memory: check.Memory{Used: -1, Max: -1},
 	}}
 	i.clock()
 	i.info()
@@ -135,7 +85,7 @@ func (r *Redis) Inspect(ctx context.Context, timeout time.Duration) (Inspection,
 
 // InspectMaster is like Inspect for the master of a Redis Cluster that stores the named lock. If the
 // driver cannot name that master, InspectMaster is the same as Inspect, which asks any server.
-func (r *Redis) InspectMaster(ctx context.Context, timeout time.Duration, name string) (Inspection, error) {
+func (r *Redis) InspectMaster(ctx context.Context, timeout time.Duration, name string) (check.Inspection, error) {
 	added, shards, _ := r.locate(ctx, Request{Name: name, Timeout: timeout})
 	for _, shard := range shards {
 		master := NewRedis(shard)
@@ -152,7 +102,7 @@ type inspecting struct {
 	ctx     context.Context
 	timeout time.Duration
 	err     error // the error of the first command without a reply; no command is sent after that
-	Inspection
+	check.Inspection
 }
 
 // ask sends a command and returns the reply, or nil if the server refuses the command. It returns
@@ -183,7 +133,7 @@ func (i *inspecting) clock() {
 		if answered && (i.RoundTrip == 0 || took < i.RoundTrip) {
 			i.RoundTrip = max(took, 1)
 			if at, ok := timeOf(reply); ok {
-				i.Clock = &Clock{Offset: at.Sub(before.Add(took / 2).Round(0)), Error: (took + 1) / 2}
+				i.Clock = &check.Clock{Offset: at.Sub(before.Add(took / 2).Round(0)), Error: (took + 1) / 2}
 			}
 		}
 	}
@@ -292,7 +242,7 @@ func (i *inspecting) config() {
 	}
 	if replicas, ok := number("min-replicas-to-write"); ok {
 		if seconds, ok := number("min-replicas-max-lag"); ok {
-			i.MinReplicas = &MinReplicas{ToWrite: int(replicas), MaxLag: ttlOf(seconds * 1000)}
+			i.MinReplicas = &check.MinReplicas{ToWrite: int(replicas), MaxLag: ttlOf(seconds * 1000)}
 		}
 	}
 	if i.Mode == "cluster" {

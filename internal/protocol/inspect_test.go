@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/redlatch/redlatch/check"
 )
 
 // An informer is a server with a fixed reply for each command.
@@ -53,11 +55,11 @@ func TestInspect(t *testing.T) {
 			"CONFIG min-replicas-to-write": []any{"min-replicas-to-write", "1"}, "CONFIG min-replicas-max-lag": []any{"min-replicas-max-lag", "7"},
 		}}
 		got, err := NewRedis(i).Inspect(t.Context(), time.Second)
-		want := Inspection{
+		want := check.Inspection{
 			Server: "valkey", Version: "9.1.2", Mode: "standalone", Role: "replica", RunID: "abc", History: "def", Uptime: 90 * time.Second,
-			Persistence: Persistence{"yes", "everysec", "no"}, Memory: Memory{1000, 5000, "allkeys-lru"}, Replicas: 2,
-			MinReplicas: &MinReplicas{1, 7 * time.Second},
-			RoundTrip:   10 * time.Millisecond, Clock: &Clock{at.Sub(time.Unix(946684800, 0)) - 25*time.Millisecond, 5 * time.Millisecond},
+			Persistence: check.Persistence{"yes", "everysec", "no"}, Memory: check.Memory{1000, 5000, "allkeys-lru"}, Replicas: 2,
+			MinReplicas: &check.MinReplicas{1, 7 * time.Second},
+			RoundTrip:   10 * time.Millisecond, Clock: &check.Clock{at.Sub(time.Unix(946684800, 0)) - 25*time.Millisecond, 5 * time.Millisecond},
 		}
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("got  %+v, %v, %v\nwant %+v, %v", got, got.Clock, err, want, want.Clock)
@@ -70,7 +72,7 @@ func TestInspect(t *testing.T) {
 func TestInspectWithoutFacts(t *testing.T) {
 	i := &informer{t: t, replies: map[string]any{}}
 	got, err := NewRedis(i).Inspect(t.Context(), time.Second)
-	want := Inspection{Uptime: -1, Replicas: -1, Memory: Memory{Used: -1, Max: -1}, RoundTrip: got.RoundTrip}
+	want := check.Inspection{Uptime: -1, Replicas: -1, Memory: check.Memory{Used: -1, Max: -1}, RoundTrip: got.RoundTrip}
 	if err != nil || got.RoundTrip <= 0 || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v, want %+v", got, err, want)
 	}

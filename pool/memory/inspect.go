@@ -4,17 +4,18 @@ import (
 	"context"
 	"time"
 
+	"github.com/redlatch/redlatch/check"
 	"github.com/redlatch/redlatch/internal/protocol"
 )
 
 var _ protocol.Inspector = (*Node)(nil)
 
 // Inspect implements [protocol.Inspector]. It returns immediately.
-func (n *Node) Inspect(ctx context.Context, _ time.Duration) (protocol.Inspection, error) {
-	return protocol.Inspection{
+func (n *Node) Inspect(ctx context.Context, _ time.Duration) (check.Inspection, error) {
+	return check.Inspection{
 		Server: "memory", Mode: "standalone", Role: "master", Uptime: -1,
-		Persistence: protocol.Persistence{Log: "no", Snapshots: "no"}, Memory: protocol.Memory{Used: -1, Max: 0, Policy: "noeviction"},
-		RoundTrip: 1, Clock: &protocol.Clock{},
+		Persistence: check.Persistence{Log: "no", Snapshots: "no"}, Memory: check.Memory{Used: -1, Max: 0, Policy: "noeviction"},
+		RoundTrip: 1, Clock: &check.Clock{},
 	}, answers(ctx)
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redlatch/redlatch/check"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -38,8 +39,8 @@ func (l fullLink) Register(ctx context.Context, _ protocol.Registration) (protoc
 }
 
 // Inspect implements [protocol.Inspector]. No scenario calls it.
-func (l fullLink) Inspect(context.Context, time.Duration) (protocol.Inspection, error) {
-	return protocol.Inspection{}, errors.ErrUnsupported
+func (l fullLink) Inspect(context.Context, time.Duration) (check.Inspection, error) {
+	return check.Inspection{}, errors.ErrUnsupported
 }
 
 // DryRun implements [protocol.Inspector]. No scenario calls it.

@@ -38,8 +38,8 @@ func (s echoingServer) Ask(_ context.Context, req protocol.Request) (protocol.An
 
 func (s echoingServer) DryRun(context.Context, protocol.Request) error { return s.refusal() }
 
-func (s echoingServer) Inspect(context.Context, time.Duration) (protocol.Inspection, error) {
-	return protocol.Inspection{Server: "redis", Version: s.text, Role: s.text, RunID: s.text, Memory: protocol.Memory{Max: 1, Policy: "allkeys-" + s.text}}, nil
+func (s echoingServer) Inspect(context.Context, time.Duration) (check.Inspection, error) {
+	return check.Inspection{Server: "redis", Version: s.text, Role: s.text, RunID: s.text, Memory: check.Memory{Max: 1, Policy: "allkeys-" + s.text}}, nil
 }
 
 func (s echoingServer) Register(context.Context, protocol.Registration) (protocol.Registrations, error) {

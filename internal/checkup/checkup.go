@@ -1,21 +1,5 @@
-// Package check tests which features of redlatch the servers support. It also finds problems that the settings of the
-// servers can cause. To check your servers, call [github.com/redlatch/redlatch.Locker.Check], which returns a [Report].
-//
-// A check does not change any lock, and does not add its configuration to those that clients store on the servers.
-// However, a check counts as a use of WithRestartGuard if that option is set. A server grants no locks for a while
-// after the first use of the option, so an early check lets this time pass before clients need locks.
-//
-// The report names the [Protection] of each server. It says whether the servers need WithRestartGuard or WithStartDelay
-// instead of the default pause, and judges the duration of the option that is set. A missing or insufficient protection
-// is a warning, which [Report.Err] leaves out. A restart that the default pause covers is a note. The duration assumes that
-// Sentinel promotes a replica at once, as it does in a planned failover. On a Redis Cluster, the report describes the
-// master of one of the checked locks. Without the permission for CONFIG GET, the check cannot judge the settings save,
-// appendfsync, min-replicas-to-write, min-replicas-max-lag and cluster-node-timeout. The check then assumes the
-// default timeouts. It warns if a server outside a cluster has replicas.
-//
-// If a pool is not a [protocol.Inspector], the check tests fencing tokens and the restart guard by acquiring and releasing a
-// lock with a random name. The test of the default pause can do the same on any pool.
-package check
+// Package checkup implements Locker.Check. It tests each node, and derives the findings of the [check.Report].
+package checkup
 
 import (
 	"context"
@@ -24,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redlatch/redlatch/check"
 	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/survey"
@@ -62,22 +47,24 @@ func (s *Setup) timeout() time.Duration { return max(s.NodeTimeout, s.Patience) 
 func (s *Setup) heedsMemory() bool { return s.StartDelay == 0 && (s.Pause > 0 || s.Guard > 0) }
 
 // Run checks all nodes at the same time. It returns when each node has answered or timed out, or when ctx has ended.
-func Run(ctx context.Context, s Setup) Report {
+func Run(ctx context.Context, s Setup) check.Report {
 	targets, style := targets(s.Locks), message.StyleOf(ctx)
 	quorate := make(chan struct{})
 	reached := sync.OnceFunc(func() { close(quorate) })
 	test := func(_ context.Context, i int) (*checker, error) {
-		c := &checker{setup: &s, targets: targets, pool: s.Pools[i], ctx: ctx, style: style, quorate: quorate, report: NodeReport{Node: i}}
+		c := &checker{setup: &s, targets: targets, pool: s.Pools[i], ctx: ctx, style: style, quorate: quorate, report: nodeResult{Node: i}}
 		c.run()
 		return c, nil
 	}
-	r := Report{Configuration: s.Rule.String(), Nodes: make([]NodeReport, len(s.Pools))}
+	r := result{Configuration: s.Rule.String(), nodes: make([]nodeResult, len(s.Pools))}
+	r.Nodes = make([]check.NodeReport, len(s.Pools))
 	registered := make([]protocol.Registrations, len(s.Pools))
 	var votes quorum.Votes
 	// The report needs every checker. A checker returns when ctx ends, even if its driver does not: see inTime.
 	for i, reply := range survey.Each(context.Background(), quorum.First(len(s.Pools)), s.Go, test) {
 		c := reply.Value
-		r.Nodes[i], registered[i] = c.report, c.registered
+		r.nodes[i], registered[i] = c.report, c.registered
+		r.Nodes[i] = c.report.NodeReport
 		votes.Cast(i, c.report.Error == "" && !c.unresponsive)
 		if s.Rule.Judge(votes) == quorum.Won {
 			reached()
@@ -86,34 +73,34 @@ func Run(ctx context.Context, s Setup) Report {
 	r.Others = others(registry.NewDirectory(s.Rule, s.Names, registered), registered, r.Configuration)
 	r.Findings = findings(&r, &s, targets, style)
 	r.Conclusion = conclusion(&r, &s, targets)
-	r.Misconfigured = s.misconfigured(r.Nodes, targets)
-	if s.Guarded != nil && slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return n.guard.State == AbilityYes }) {
+	r.Misconfigured = s.misconfigured(r.nodes, targets)
+	if s.Guarded != nil && slices.ContainsFunc(r.nodes, func(n nodeResult) bool { return n.guard.State == check.AbilityYes }) {
 		s.Guarded()
 	}
-	return r
+	return r.Report
 }
 
 // Misconfigured returns the report for a configuration that is invalid because of err.
-func Misconfigured(err error) Report {
+func Misconfigured(err error) check.Report {
 	text := strings.TrimPrefix(err.Error(), "redlatch: ")
-	return Report{
-		Findings:      []Finding{{Severity: SeverityError, Text: text}},
+	return check.Report{
+		Findings:      []check.Finding{{Severity: check.SeverityError, Text: text}},
 		Conclusion:    "Clients cannot acquire locks: " + text + ".",
 		Misconfigured: true,
 	}
 }
 
-var relations = map[registry.Compatibility]Relation{
-	registry.Unreadable:  RelationUnknown,
-	registry.Unknown:     RelationUnknown,
-	registry.Compatible:  RelationCompatible,
-	registry.Conflicting: RelationConflicting,
+var relations = map[registry.Compatibility]check.Relation{
+	registry.Unreadable:  check.RelationUnknown,
+	registry.Unknown:     check.RelationUnknown,
+	registry.Compatible:  check.RelationCompatible,
+	registry.Conflicting: check.RelationConflicting,
 }
 
 // others returns the configurations that clients have stored on the nodes. The last argument is the configuration being
 // checked.
-func others(directory *registry.Directory, registered []protocol.Registrations, own string) []Configuration {
-	var all []Configuration
+func others(directory *registry.Directory, registered []protocol.Registrations, own string) []check.Configuration {
+	var all []check.Configuration
 	index := make(map[string]int) // maps a configuration's text to its index in the result
 	for node, r := range registered {
 		for _, registration := range r.Configurations {
@@ -124,9 +111,9 @@ func others(directory *registry.Directory, registered []protocol.Registrations, 
 				index[text] = i
 				is := relations[directory.Compare(registration)]
 				if text == own {
-					is = RelationSame
+					is = check.RelationSame
 				}
-				all = append(all, Configuration{Text: text, Is: is})
+				all = append(all, check.Configuration{Text: text, Is: is})
 			}
 			// If a node has changed its name, the same configuration can be stored under both names. Avoid adding this
 			// node to the list twice.

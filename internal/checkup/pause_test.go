@@ -1,4 +1,4 @@
-package check_test
+package checkup_test
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 // volatileServer returns a server that loses all locks in a restart.
 func volatileServer() *server {
 	s := goodServer("a")
-	s.facts.Persistence = protocol.Persistence{Log: "no", Snapshots: "no"}
+	s.facts.Persistence = check.Persistence{Log: "no", Snapshots: "no"}
 	return s
 }
 
@@ -92,20 +92,20 @@ func TestWarnsOfGapsOfDefaultPause(t *testing.T) {
 	const s = time.Second
 	for _, test := range []struct {
 		name            string
-		change          func(*protocol.Inspection)
+		change          func(*check.Inspection)
 		expiry, minHold time.Duration
 		want            []string // a part of each warning
 	}{
 		{"the longest pause", nil, 30 * s, 0, nil},
 		{"a longer expiry", nil, 31 * s, 0, []string{"the default pause of 30s ends before such a lock does: use WithRestartGuard(31s)"}},
 		{"a minimum hold", nil, 8 * s, time.Minute, []string{"the default pause of 8s ends before such a lock does: use WithRestartGuard(1m0s)"}},
-		{"a lazy log", func(i *protocol.Inspection) { i.Persistence = protocol.Persistence{Log: "yes", Fsync: "everysec"} }, 8 * s, 0,
+		{"a lazy log", func(i *check.Inspection) { i.Persistence = check.Persistence{Log: "yes", Fsync: "everysec"} }, 8 * s, 0,
 			[]string{"the default pause does not apply after a start from the log: use WithRestartGuard(8s)"}},
-		{"replicas", func(i *protocol.Inspection) {
-			i.Replicas, i.MinReplicas = 2, &protocol.MinReplicas{ToWrite: 1, MaxLag: 3 * s}
+		{"replicas", func(i *check.Inspection) {
+			i.Replicas, i.MinReplicas = 2, &check.MinReplicas{ToWrite: 1, MaxLag: 3 * s}
 		}, 8 * s, 0,
 			[]string{"the default pause holds back only some calls: use WithRestartGuard(13s)"}},
-		{"eviction", func(i *protocol.Inspection) { i.Memory = protocol.Memory{Max: 100, Policy: "allkeys-lru"} }, 8 * s, 0,
+		{"eviction", func(i *check.Inspection) { i.Memory = check.Memory{Max: 100, Policy: "allkeys-lru"} }, 8 * s, 0,
 			[]string{"until then, use WithStartDelay(8s)"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {

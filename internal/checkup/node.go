@@ -1,4 +1,4 @@
-package check
+package checkup
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/redlatch/redlatch/check"
 	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/message"
@@ -29,25 +30,25 @@ type checker struct {
 	style        message.Style
 	quorate      <-chan struct{} // closed when a quorum of the nodes has answered all tests
 	unresponsive bool            // the node has not answered a test, so the other tests are skipped
-	report       NodeReport
+	report       nodeResult
 	registered   protocol.Registrations
 }
 
-var unknown = Ability{State: AbilityUnknown}
+var unknown = check.Ability{State: check.AbilityUnknown}
 
 // run tests the features of the node one after the other. It stops at the first test that the node does not answer.
 func (c *checker) run() {
 	r := &c.report
 	r.Uptime, r.Replicas, r.Memory.Used, r.Memory.Max = -1, -1, -1, -1
 	r.Registrations, r.Notifications, r.guard = unknown, unknown, unknown
-	r.Protection.Kind = ProtectionUnknown
+	r.Protection.Kind = check.ProtectionUnknown
 	r.targets = make([]targetReport, len(c.targets))
 	for i := range r.targets {
 		r.targets[i] = targetReport{lock: unknown, queue: unknown, fences: unknown}
 	}
 	defer r.summarize()
 	if client, ok := c.pool.(protocol.Rehasher); ok && client.Rehashes() {
-		r.rehashes, r.guard = true, Ability{AbilityNo, onRing}
+		r.rehashes, r.guard = true, check.Ability{State: check.AbilityNo, Why: onRing}
 		t, _ := traits.Of(c.pool)
 		r.homes = t.KeepsHomes
 	}
@@ -132,8 +133,8 @@ func (c *checker) acquire(name string) protocol.Request {
 const inspections = 10
 
 // inspect asks the node for its version, role and settings. A proxy in front of the node can hide all of them.
-func (c *checker) inspect(ask func(context.Context, time.Duration) (protocol.Inspection, error)) {
-	i, _ := inTime(c, inspections, func(ctx context.Context) (*protocol.Inspection, error) {
+func (c *checker) inspect(ask func(context.Context, time.Duration) (check.Inspection, error)) {
+	i, _ := inTime(c, inspections, func(ctx context.Context) (*check.Inspection, error) {
 		i, err := ask(ctx, c.setup.timeout())
 		return &i, err
 	})
@@ -156,14 +157,14 @@ func (c *checker) inspect(ask func(context.Context, time.Duration) (protocol.Ins
 // sends INFO to any server. It prefers a lock that can use the restart guard.
 func (c *checker) inspectMaster() {
 	cluster, ok := c.pool.(interface {
-		InspectMaster(ctx context.Context, timeout time.Duration, name string) (protocol.Inspection, error)
+		InspectMaster(ctx context.Context, timeout time.Duration, name string) (check.Inspection, error)
 	})
 	if !ok || c.report.Mode != "cluster" || c.unresponsive {
 		return
 	}
-	tagged := slices.IndexFunc(c.report.targets, func(t targetReport) bool { return t.lock.State == AbilityYes && !t.untagged })
+	tagged := slices.IndexFunc(c.report.targets, func(t targetReport) bool { return t.lock.State == check.AbilityYes && !t.untagged })
 	name := c.targets[max(tagged, 0)].name
-	c.inspect(func(ctx context.Context, timeout time.Duration) (protocol.Inspection, error) {
+	c.inspect(func(ctx context.Context, timeout time.Duration) (check.Inspection, error) {
 		return cluster.InspectMaster(ctx, timeout, name)
 	})
 }
@@ -184,26 +185,26 @@ func (c *checker) readRegistrations() {
 
 // ability converts err, the result of a test, to an Ability. ErrQuarantined counts as success, because it shows that
 // the restart guard works.
-func (c *checker) ability(err error) Ability {
+func (c *checker) ability(err error) check.Ability {
 	switch {
 	case err == nil:
-		return Ability{State: AbilityYes}
+		return check.Ability{State: check.AbilityYes}
 	case errors.Is(err, pool.ErrQuarantined):
-		return Ability{AbilityYes, c.style.Error(err)}
+		return check.Ability{State: check.AbilityYes, Why: c.style.Error(err)}
 	case errors.Is(err, protocol.ErrUnsupported):
-		return Ability{AbilityNo, notProvided + strings.TrimPrefix(c.style.Error(err), "pool: ")}
+		return check.Ability{State: check.AbilityNo, Why: notProvided + strings.TrimPrefix(c.style.Error(err), "pool: ")}
 	}
-	return Ability{AbilityNo, strings.TrimSuffix(c.style.Error(err), ".")}
+	return check.Ability{State: check.AbilityNo, Why: strings.TrimSuffix(c.style.Error(err), ".")}
 }
 
 // test runs the given test of a feature, and returns the result as an Ability.
-func (c *checker) test(ask func(context.Context, protocol.Inspector) error) Ability {
+func (c *checker) test(ask func(context.Context, protocol.Inspector) error) check.Ability {
 	inspector, ok := c.pool.(protocol.Inspector)
 	switch {
 	case c.unresponsive:
 		return unknown
 	case !ok:
-		return Ability{AbilityUnknown, "the driver cannot test it"}
+		return check.Ability{State: check.AbilityUnknown, Why: "the driver cannot test it"}
 	}
 	_, err := inTime(c, 1, func(ctx context.Context) (struct{}, error) { return struct{}{}, ask(ctx, inspector) })
 	if request.Unanswered(err) || err != nil && c.ctx.Err() != nil {
@@ -215,17 +216,17 @@ func (c *checker) test(ask func(context.Context, protocol.Inspector) error) Abil
 }
 
 // dryRun tests whether the node would serve a request.
-func (c *checker) dryRun(req protocol.Request) Ability {
+func (c *checker) dryRun(req protocol.Request) check.Ability {
 	return c.test(func(ctx context.Context, i protocol.Inspector) error { return i.DryRun(ctx, req) })
 }
 
 // tryTarget tests which features the locks of a target can use on the node.
 func (c *checker) tryTarget(t target) targetReport {
 	lock := c.tryLock(t)
-	if lock.State != AbilityYes {
-		return targetReport{lock: lock, queue: Ability{State: lock.State}, fences: Ability{State: lock.State}}
+	if lock.State != check.AbilityYes {
+		return targetReport{lock: lock, queue: check.Ability{State: lock.State}, fences: check.Ability{State: lock.State}}
 	}
-	no := Ability{AbilityNo, noHelperKeys}
+	no := check.Ability{State: check.AbilityNo, Why: noHelperKeys}
 	wait, fenced := c.acquire(t.name), c.acquire(t.name)
 	wait.Wait, fenced.Fenced = true, true
 	switch {
@@ -238,22 +239,22 @@ func (c *checker) tryTarget(t target) targetReport {
 }
 
 // tryLock tests whether this client can acquire, extend and release the locks of a target.
-func (c *checker) tryLock(t target) Ability {
+func (c *checker) tryLock(t target) check.Ability {
 	if protocol.IsHelperKey(t.name) {
-		return Ability{AbilityNo, "this name is reserved for a helper key of another lock: use another name"}
+		return check.Ability{State: check.AbilityNo, Why: "this name is reserved for a helper key of another lock: use another name"}
 	}
 	lock := c.dryRunLock(t.name)
 	c.report.moved = c.report.moved || moved(lock)
 	if t.unnamed && strings.HasPrefix(lock.Why, "NOPERM") {
-		return Ability{AbilityUnknown, fmt.Sprintf("this user may not use every name (%s); name the locks to check, such as \"app:*\"", lock.Why)}
+		return check.Ability{State: check.AbilityUnknown, Why: fmt.Sprintf("this user may not use every name (%s); name the locks to check, such as \"app:*\"", lock.Why)}
 	}
-	if lock.State != AbilityYes || c.report.Mode == "standalone" {
+	if lock.State != check.AbilityYes || c.report.Mode == "standalone" {
 		return lock
 	}
 	for _, name := range t.otherSlots {
 		other := c.dryRunLock(name)
 		c.report.moved = c.report.moved || moved(other)
-		if t.prefix && other.State == AbilityNo {
+		if t.prefix && other.State == check.AbilityNo {
 			return other
 		}
 	}
@@ -261,9 +262,9 @@ func (c *checker) tryLock(t target) Ability {
 }
 
 // dryRunLock tests whether the node would grant the named lock. In a Redis Cluster, each master has its own memory.
-func (c *checker) dryRunLock(name string) Ability {
+func (c *checker) dryRunLock(name string) check.Ability {
 	if c.setup.heedsMemory() { // first, as in an acquire
-		if memory := c.tryMemory(name); memory.State == AbilityNo {
+		if memory := c.tryMemory(name); memory.State == check.AbilityNo {
 			return memory
 		}
 	}
@@ -272,7 +273,7 @@ func (c *checker) dryRunLock(name string) Ability {
 
 // tryMemory tests whether the node is about to evict the named lock. A server or a proxy that rejects this test does not tell
 // its memory to an acquire either, and so refuses no lock for that reason.
-func (c *checker) tryMemory(name string) Ability {
+func (c *checker) tryMemory(name string) check.Ability {
 	req := c.acquire(name)
 	req.CheckMemory = true
 	return c.test(func(ctx context.Context, i protocol.Inspector) error {
@@ -284,7 +285,7 @@ func (c *checker) tryMemory(name string) Ability {
 }
 
 // moved reports whether the server has answered that the lock belongs to another server of a Redis Cluster.
-func moved(a Ability) bool { return strings.HasPrefix(a.Why, "MOVED") }
+func moved(a check.Ability) bool { return strings.HasPrefix(a.Why, "MOVED") }
 
 // tryGuard tests the restart guard. A node grants no locks for a while after the guard is first used on it. If the
 // locks are configured with the guard, this test counts as a use. Operators can thus run a check early, so that the
@@ -295,9 +296,9 @@ func (c *checker) tryGuard() {
 	}
 	for i, t := range c.targets {
 		switch state := c.report.targets[i].lock.State; {
-		case state == AbilityYes:
+		case state == check.AbilityYes:
 			c.report.noteGuard(i, c.testGuard(t.name))
-		case state == AbilityUnknown && c.report.Mode != "cluster": // in a Redis Cluster, the result depends on the name
+		case state == check.AbilityUnknown && c.report.Mode != "cluster": // in a Redis Cluster, the result depends on the name
 			c.report.noteGuard(i, c.testGuard(""))
 		}
 	}
@@ -305,18 +306,18 @@ func (c *checker) tryGuard() {
 
 // testGuard tests the restart guard with the name of a lock, or without one. Only the server can tell whether the lock
 // is in the slot of the guard's record, because a hook of the client can change both keys.
-func (c *checker) testGuard(name string) Ability {
+func (c *checker) testGuard(name string) check.Ability {
 	return c.test(func(ctx context.Context, i protocol.Inspector) error {
 		return i.Guard(ctx, c.setup.timeout(), name, c.setup.Guard)
 	})
 }
 
 // noteGuard records the result of a test of the restart guard for a target.
-func (n *NodeReport) noteGuard(target int, a Ability) {
+func (n *nodeResult) noteGuard(target int, a check.Ability) {
 	switch {
 	case crossSlot.MatchString(a.Why):
 		n.targets[target].untagged = true
-	case a.State != AbilityUnknown || n.guard.State == AbilityUnknown:
+	case a.State != check.AbilityUnknown || n.guard.State == check.AbilityUnknown:
 		n.guard = a
 	}
 }
@@ -326,7 +327,7 @@ func (c *checker) tryNotifications() {
 	listener, ok := c.pool.(protocol.Listener)
 	switch {
 	case !ok:
-		c.report.Notifications = Ability{AbilityNo, unsupported}
+		c.report.Notifications = check.Ability{State: check.AbilityNo, Why: unsupported}
 		return
 	case c.unresponsive:
 		return
@@ -343,11 +344,11 @@ func (c *checker) tryNotifications() {
 	})
 	switch {
 	case up:
-		c.report.Notifications = Ability{State: AbilityYes}
+		c.report.Notifications = check.Ability{State: check.AbilityYes}
 	case request.Unanswered(err):
-		c.report.Notifications = Ability{AbilityNo, c.style.Sprintf("no message arrived within %v", c.setup.NodeTimeout)}
+		c.report.Notifications = check.Ability{State: check.AbilityNo, Why: c.style.Sprintf("no message arrived within %v", c.setup.NodeTimeout)}
 	case c.ctx.Err() == nil:
 		why := strings.TrimPrefix(fmt.Sprint(err), protocol.ErrNoNotifications.Error())
-		c.report.Notifications = Ability{AbilityNo, cmp.Or(display.Sentence(strings.Trim(why, ":\n ")), unsupported)}
+		c.report.Notifications = check.Ability{State: check.AbilityNo, Why: cmp.Or(display.Sentence(strings.Trim(why, ":\n ")), unsupported)}
 	}
 }

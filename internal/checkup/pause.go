@@ -1,9 +1,10 @@
-package check
+package checkup
 
 import (
 	"context"
 	"strings"
 
+	"github.com/redlatch/redlatch/check"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/protocol"
 )
@@ -23,30 +24,30 @@ const (
 const noServer = "-"
 
 // findProtection returns the protection that the node has with the options of the locks. It needs the result of tryGuard.
-func (c *checker) findProtection() Protection {
+func (c *checker) findProtection() check.Protection {
 	c.report.summarize()
 	switch s, guard := c.setup, c.report.Guard; {
-	case s.Guard > 0 && guard.State == AbilityYes:
-		return Protection{Kind: ProtectionGuard}
+	case s.Guard > 0 && guard.State == check.AbilityYes:
+		return check.Protection{Kind: check.ProtectionGuard}
 	case s.StartDelay > 0:
-		return Protection{Kind: ProtectionDelay}
-	case s.Guard > 0 && guard.State == AbilityNo:
-		return Protection{ProtectionNone, "the restart guard does not work: " + guard.Why}
+		return check.Protection{Kind: check.ProtectionDelay}
+	case s.Guard > 0 && guard.State == check.AbilityNo:
+		return check.Protection{Kind: check.ProtectionNone, Why: "the restart guard does not work: " + guard.Why}
 	case s.Guard == 0 && s.Pause == 0:
-		return Protection{ProtectionNone, turnedOff}
+		return check.Protection{Kind: check.ProtectionNone, Why: turnedOff}
 	case s.Guard > 0, c.unresponsive:
-		return Protection{Kind: ProtectionUnknown}
+		return check.Protection{Kind: check.ProtectionUnknown}
 	case strings.HasPrefix(guard.Why, "UNGUARDED"):
-		return Protection{ProtectionNone, tellsNothing}
+		return check.Protection{Kind: check.ProtectionNone, Why: tellsNothing}
 	case strings.HasPrefix(guard.Why, "NOPERM this user may not run") && strings.Contains(guard.Why, "INFO"):
-		return Protection{ProtectionNone, infoDenied}
+		return check.Protection{Kind: check.ProtectionNone, Why: infoDenied}
 	}
 	return c.tryLook()
 }
 
 // tryLook asks the node who it is, as an acquire does. The test of the guard cannot replace that. It fails for other reasons
 // too, such as a denied key, and it passes through a client that sends only SET NX for an acquire.
-func (c *checker) tryLook() Protection {
+func (c *checker) tryLook() check.Protection {
 	req := c.acquire(c.targets[0].otherSlots[0]) // no client uses this name
 	req.Look = noServer
 	a, err := inTime(c, 2, func(ctx context.Context) (protocol.Answer, error) {
@@ -58,28 +59,28 @@ func (c *checker) tryLook() Protection {
 	})
 	known, _ := protocol.Remedy(err)
 	switch {
-	case err != nil && known == "" && request.Refused(err) && c.report.Locks.State == AbilityYes:
-		return Protection{ProtectionNone, "the server refuses the script that asks who it is: " + c.ability(err).Why}
+	case err != nil && known == "" && request.Refused(err) && c.report.Locks.State == check.AbilityYes:
+		return check.Protection{Kind: check.ProtectionNone, Why: "the server refuses the script that asks who it is: " + c.ability(err).Why}
 	case err != nil:
-		return Protection{ProtectionUnknown, c.ability(err).Why}
+		return check.Protection{Kind: check.ProtectionUnknown, Why: c.ability(err).Why}
 	case a.Server != "":
-		return Protection{Kind: ProtectionPause}
-	case c.report.guard.State == AbilityYes: // so scripts can read the server's ids
-		return Protection{ProtectionNone, unrecognized}
+		return check.Protection{Kind: check.ProtectionPause}
+	case c.report.guard.State == check.AbilityYes: // so scripts can read the server's ids
+		return check.Protection{Kind: check.ProtectionNone, Why: unrecognized}
 	}
-	return Protection{ProtectionNone, eitherCause}
+	return check.Protection{Kind: check.ProtectionNone, Why: eitherCause}
 }
 
 // pause is a step of the check that adds a finding if locks without a protection of their own lack the default pause on n.
-func (f *finder) pause(n *NodeReport) {
-	if n.Protection.Kind == ProtectionNone && !f.setup.hasProtection() {
-		f.add(SeverityNote, n.Node, "locks have no default pause after a restart or a failover: %s", n.Protection.Why)
+func (f *finder) pause(n *nodeResult) {
+	if n.Protection.Kind == check.ProtectionNone && !f.setup.hasProtection() {
+		f.add(check.SeverityNote, n.Node, "locks have no default pause after a restart or a failover: %s", n.Protection.Why)
 	}
 }
 
 // pauseCovers reports whether the default pause of n prevents a second holder after a loss. The text names what the pause
 // leaves out.
-func (f *finder) pauseCovers(n *NodeReport, l loss) (text string, covered bool) {
+func (f *finder) pauseCovers(n *nodeResult, l loss) (text string, covered bool) {
 	advice := f.advice(n, l)
 	switch s := f.setup; {
 	case l == failover:

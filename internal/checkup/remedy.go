@@ -1,4 +1,4 @@
-package check
+package checkup
 
 import (
 	"regexp"
@@ -58,7 +58,7 @@ func remedy(refusal string) (a advice, permanent bool) {
 }
 
 // remedy returns the advice for n.Error.
-func (n *NodeReport) remedy() (a advice, permanent bool) {
+func (n *nodeResult) remedy() (a advice, permanent bool) {
 	if a, permanent = remedyOf(n.err); a.text == "" { // the pool may have returned an error reply as a plain error
 		a, permanent = remedy(n.Error)
 		a.err = n.err
@@ -109,7 +109,7 @@ func (o option) remedy(why string) (a advice, permanent bool) {
 }
 
 // misconfigured reports whether one of the locks has no quorum, for reasons that no retry removes.
-func (s *Setup) misconfigured(nodes []NodeReport, targets []target) bool {
+func (s *Setup) misconfigured(nodes []nodeResult, targets []target) bool {
 	for i := range targets {
 		var no quorum.Set
 		for j := range nodes {
@@ -125,7 +125,7 @@ func (s *Setup) misconfigured(nodes []NodeReport, targets []target) bool {
 }
 
 // neverVotes reports whether node n refuses the locks of n.targets[target] until the configuration is corrected.
-func (s *Setup) neverVotes(n *NodeReport, target int) bool {
+func (s *Setup) neverVotes(n *nodeResult, target int) bool {
 	_, client := n.remedy()
 	_, lock := remedy(n.targets[target].lock.Why)
 	_, fences := withFence.remedy(n.targets[target].fences.Why)

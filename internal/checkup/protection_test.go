@@ -1,4 +1,4 @@
-package check_test
+package checkup_test
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/check"
+	"github.com/redlatch/redlatch/internal/checkup"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -30,15 +31,15 @@ func clusterServer() *server {
 
 func TestProtection(t *testing.T) {
 	const s = time.Second
-	changed := func(server *server, change func(*protocol.Inspection)) *server {
+	changed := func(server *server, change func(*check.Inspection)) *server {
 		change(&server.facts)
 		return server
 	}
-	forgets := func(i *protocol.Inspection) { i.Persistence = protocol.Persistence{Log: "no", Snapshots: "no"} }
-	hides := func(i *protocol.Inspection) { *i = protocol.Inspection{Replicas: -1} }
+	forgets := func(i *check.Inspection) { i.Persistence = check.Persistence{Log: "no", Snapshots: "no"} }
+	hides := func(i *check.Inspection) { *i = check.Inspection{Replicas: -1} }
 	replicated := func(toWrite int) *server {
-		return changed(goodServer("a"), func(i *protocol.Inspection) {
-			i.Replicas, i.MinReplicas = 2, &protocol.MinReplicas{ToWrite: toWrite, MaxLag: 10 * s}
+		return changed(goodServer("a"), func(i *check.Inspection) {
+			i.Replicas, i.MinReplicas = 2, &check.MinReplicas{ToWrite: toWrite, MaxLag: 10 * s}
 		})
 	}
 	noGuard := func(server *server) *server {
@@ -46,9 +47,9 @@ func TestProtection(t *testing.T) {
 		return server
 	}
 	volatile := changed(goodServer("a"), forgets)
-	evicts := changed(goodServer("a"), func(i *protocol.Inspection) { i.Memory = protocol.Memory{Max: 100, Policy: "allkeys-lru"} })
+	evicts := changed(goodServer("a"), func(i *check.Inspection) { i.Memory = check.Memory{Max: 100, Policy: "allkeys-lru"} })
 	timesOut := func(d time.Duration) *server {
-		return changed(clusterServer(), func(i *protocol.Inspection) { i.ClusterTimeout = d })
+		return changed(clusterServer(), func(i *check.Inspection) { i.ClusterTimeout = d })
 	}
 	cluster, fastCluster, slowCluster := timesOut(15*s), timesOut(10*s), timesOut(time.Minute)
 	const lowerLag = "use WithStartDelay(20s) or longer, or WithRestartGuard(13s) or longer after you set min-replicas-max-lag to 3"
@@ -86,7 +87,7 @@ func TestProtection(t *testing.T) {
 		{"cluster without INFO, no protection", changed(clusterServer(), hides), "job", 0, 0, []string{"use WithStartDelay(16s)"}, "lose locks, use WithStartDelay(16s)"},
 		{"no INFO, delay without a margin", noGuard(changed(goodServer("a"), hides)), "job", 0, 8 * s, []string{"too short for an old master to stop"}, ""},
 		{"no INFO, delay with a small margin", noGuard(changed(goodServer("a"), hides)), "job", 0, 19 * s, []string{"use WithStartDelay(20s)"}, ""},
-		{"unknown replicas, guard", changed(goodServer("a"), func(i *protocol.Inspection) { i.Replicas = -1 }), "job", 20 * s, 0, []string{"min-replicas-max-lag to 3"}, ""},
+		{"unknown replicas, guard", changed(goodServer("a"), func(i *check.Inspection) { i.Replicas = -1 }), "job", 20 * s, 0, []string{"min-replicas-max-lag to 3"}, ""},
 		{"no INFO, delay with a margin", noGuard(changed(goodServer("a"), hides)), "job", 0, 20 * s, nil, "stops within 12s of the promotion"},
 		{"replicas, a longer guard covers no more", replicated(1), "job", time.Minute, 0, []string{"stops within 5.3s: " + lowerLag}, ""},
 		{"cluster without INFO", changed(clusterServer(), hides), "job", 0, 8 * s, []string{"expire: use WithStartDelay(16s)", "cannot read the server's INFO"}, assumed},
@@ -99,7 +100,7 @@ func TestProtection(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := check.Run(t.Context(), check.Setup{
+				r := checkup.Run(t.Context(), checkup.Setup{
 					Locks: []string{test.lock}, Pools: []pool.Pool{test.pool}, Rule: quorum.Majority(1), Names: make([][]string, 1),
 					Expiry: 8 * s, Guard: test.guard, StartDelay: test.delay, NodeTimeout: s, Go: func(task func()) { go task() },
 				})

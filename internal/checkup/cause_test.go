@@ -1,4 +1,4 @@
-package check_test
+package checkup_test
 
 import (
 	"crypto/tls"
@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/check"
 	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
@@ -27,7 +28,7 @@ func refusing(err error) *server {
 
 func TestCheckNamesTheCause(t *testing.T) {
 	sentinel := refusing(refusal("ERR unknown command 'evalsha', with args beginning with: 'job' "))
-	sentinel.facts = protocol.Inspection{Server: "redis", Version: "7.0.15", Mode: "sentinel", Replicas: -1}
+	sentinel.facts = check.Inspection{Server: "redis", Version: "7.0.15", Mode: "sentinel", Replicas: -1}
 	for want, s := range map[string]*server{
 		"error #0: this server is a Sentinel":    sentinel,
 		"check the TLS settings":                 refusing(protocol.NotSent(tls.RecordHeaderError{Msg: "not TLS"})),
@@ -69,7 +70,7 @@ func TestCheckInStyle(t *testing.T) {
 		Remedy:   func(err error) string { return fmt.Sprint("is down: ", errors.Is(err, down)) },
 	})
 	volatile, full := goodServer("b"), goodServer("c")
-	volatile.facts.Persistence = protocol.Persistence{Log: "no", Snapshots: "no"}
+	volatile.facts.Persistence = check.Persistence{Log: "no", Snapshots: "no"}
 	full.refuse = refuses(refusal("OOM no"), acquires(""))
 	got := findings(redlatch.New(refusing(down), volatile, full).With(redlatch.WithExpiry(time.Minute)).Check(ctx, "WithRestartGuard"))
 	want := []string{

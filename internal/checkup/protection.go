@@ -1,10 +1,11 @@
-package check
+package checkup
 
 import (
 	"math"
 	"slices"
 	"time"
 
+	"github.com/redlatch/redlatch/check"
 	"github.com/redlatch/redlatch/internal/message"
 )
 
@@ -49,13 +50,13 @@ func (s *Setup) hasProtection() bool { return s.Guard > 0 || s.StartDelay > 0 }
 
 // risk adds a finding that n can lose locks. The finding is a note if the protection of n prevents a second holder,
 // and a warning if the locks rely on an option that does not. Without such an option, it has the given severity.
-func (f *finder) risk(s Severity, n *NodeReport, l loss, format string, args ...any) {
+func (f *finder) risk(s check.Severity, n *nodeResult, l loss, format string, args ...any) {
 	advice, protected := f.protection(n, l)
 	switch {
 	case protected:
-		s = SeverityNote
+		s = check.SeverityNote
 	case f.setup.hasProtection():
-		s = SeverityWarning
+		s = check.SeverityWarning
 	}
 	f.unprotected = f.unprotected || !protected
 	f.add(s, n.Node, "%s %s", f.style.Sprintf(format, args...), advice)
@@ -63,16 +64,16 @@ func (f *finder) risk(s Severity, n *NodeReport, l loss, format string, args ...
 
 // protection reports whether the options prevent a second holder after a loss on n. The text names the option that
 // does so, or else the option to use.
-func (f *finder) protection(n *NodeReport, l loss) (text string, protected bool) {
+func (f *finder) protection(n *nodeResult, l loss) (text string, protected bool) {
 	if n.rehashes {
 		return "no option prevents a second holder with this client", false
 	}
-	if n.Protection.Kind == ProtectionPause {
+	if n.Protection.Kind == check.ProtectionPause {
 		return f.pauseCovers(n, l)
 	}
 	guard, delay := f.setup.guard(), f.setup.delay()
 	usable := []protection{delay}
-	if n.Guard.State == AbilityYes && l != eviction {
+	if n.Guard.State == check.AbilityYes && l != eviction {
 		usable = []protection{guard, delay}
 	}
 	usable = slices.DeleteFunc(usable, func(p protection) bool { return p.length == 0 })
@@ -97,16 +98,16 @@ func (f *finder) protection(n *NodeReport, l loss) (text string, protected bool)
 }
 
 // advice tells which protection to use against a loss on n. It prefers the guard, which does not delay each turn.
-func (f *finder) advice(n *NodeReport, l loss) string {
+func (f *finder) advice(n *nodeResult, l loss) string {
 	guard, delay := f.setup.guard(), f.setup.delay()
 	overlap, _ := n.overlap()
 	switch {
 	case l == eviction, guard.most < min(overlap, leastOverlap):
-	case n.Guard.State == AbilityUnknown && guard.length > 0:
+	case n.Guard.State == check.AbilityUnknown && guard.length > 0:
 		return f.style.Sprintf("it is not known whether the restart guard works here: if it does not, use %v", delay.enoughFor(n))
 	case n.Guard.Why == needsTag && l == failover && n.Server != "": // the guard also needs INFO
 		return f.style.Sprintf("use %v, or %v, with all locks on one shard: %v", delay.enoughFor(n), guard.enoughFor(n), message.Constant(addTag))
-	case n.Guard.State != AbilityYes:
+	case n.Guard.State != check.AbilityYes:
 	case overlap > guard.most:
 		return f.style.Sprintf("use %v, or %v", delay.enoughFor(n), guard.enoughFor(n))
 	default:
@@ -117,7 +118,7 @@ func (f *finder) advice(n *NodeReport, l loss) string {
 
 // enoughFor returns the option with the shortest duration that covers each kind of loss on n. If no duration covers
 // the overlap of n, the text also names the setting that shortens the overlap.
-func (p protection) enoughFor(n *NodeReport) message.Func {
+func (p protection) enoughFor(n *nodeResult) message.Func {
 	overlap, known := n.overlap()
 	rounded := (overlap + time.Second - 1).Truncate(time.Second)
 	shorter := p.most.Truncate(time.Second)
@@ -136,6 +137,6 @@ func (p protection) enoughFor(n *NodeReport) message.Func {
 // guide is a step of the check that points to the table of protections if another step has found an unprotected risk.
 func (f *finder) guide() {
 	if f.unprotected {
-		f.add(SeverityNote, -1, "if a rare second holder does no harm, locks need no further protection; the start delay suits leaders, cron jobs and migrations, and short locks can use the restart guard or fencing tokens: see %s", protectionGuide)
+		f.add(check.SeverityNote, -1, "if a rare second holder does no harm, locks need no further protection; the start delay suits leaders, cron jobs and migrations, and short locks can use the restart guard or fencing tokens: see %s", protectionGuide)
 	}
 }

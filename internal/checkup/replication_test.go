@@ -1,4 +1,4 @@
-package check_test
+package checkup_test
 
 import (
 	"slices"
@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/check"
-	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/checkup"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -16,13 +16,13 @@ import (
 func TestAdviceForReplicas(t *testing.T) {
 	const s = time.Second
 	const lower = "or WithRestartGuard(13s) or longer after you set min-replicas-max-lag to 3"
-	needs := func(replicas int, lag time.Duration) *protocol.MinReplicas {
-		return &protocol.MinReplicas{ToWrite: replicas, MaxLag: lag}
+	needs := func(replicas int, lag time.Duration) *check.MinReplicas {
+		return &check.MinReplicas{ToWrite: replicas, MaxLag: lag}
 	}
 	for _, test := range []struct {
 		name           string
 		replicas       int
-		settings       *protocol.MinReplicas
+		settings       *check.MinReplicas
 		guard, minHold time.Duration // the expiry is 8s
 		want           []string      // a part of each warning
 	}{
@@ -49,7 +49,7 @@ func TestAdviceForReplicas(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				master := goodServer("a")
 				master.facts.Replicas, master.facts.MinReplicas = test.replicas, test.settings
-				r := check.Run(t.Context(), check.Setup{
+				r := checkup.Run(t.Context(), checkup.Setup{
 					Pools: []pool.Pool{master}, Rule: quorum.Majority(1), Names: make([][]string, 1),
 					Expiry: 8 * s, MinHold: test.minHold, Guard: test.guard, NodeTimeout: s, Go: func(task func()) { go task() },
 				})

@@ -1,4 +1,4 @@
-package check_test
+package checkup_test
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package check
+package checkup
 
 import (
 	"cmp"
@@ -21,7 +21,7 @@ const (
 // overlap returns how long n can keep granting locks after a replica has replaced it. The check cannot know how long a
 // failover takes, so it assumes that Sentinel promotes a replica at once. If the setting that limits the overlap is not
 // known, d results from the default of that setting.
-func (n *NodeReport) overlap() (d time.Duration, known bool) {
+func (n *nodeResult) overlap() (d time.Duration, known bool) {
 	switch m := n.MinReplicas; {
 	case n.inCluster(): // even without replicas, because the other masters can have some
 		return cmp.Or(n.ClusterTimeout, defaultClusterTimeout) / 2, n.ClusterTimeout > 0
@@ -34,7 +34,7 @@ func (n *NodeReport) overlap() (d time.Duration, known bool) {
 }
 
 // settingFor returns the setting that gives n an overlap of whole seconds, such as "min-replicas-max-lag to 3".
-func (n *NodeReport) settingFor(overlap time.Duration) string {
+func (n *nodeResult) settingFor(overlap time.Duration) string {
 	if n.inCluster() {
 		return fmt.Sprintf("cluster-node-timeout to %d", 2*overlap.Milliseconds())
 	}
@@ -42,7 +42,7 @@ func (n *NodeReport) settingFor(overlap time.Duration) string {
 }
 
 // stopsAfter names the setting that determines the overlap of n, in parentheses. It returns "" if there is none.
-func (n *NodeReport) stopsAfter() string {
+func (n *nodeResult) stopsAfter() string {
 	switch {
 	case n.inCluster():
 		return " (see cluster-node-timeout)"

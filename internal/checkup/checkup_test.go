@@ -1,4 +1,4 @@
-package check_test
+package checkup_test
 
 import (
 	"cmp"
@@ -21,21 +21,21 @@ import (
 // A server is an in-memory node that reports its version, role and settings like a real server.
 type server struct {
 	*memory.Node
-	facts  protocol.Inspection
+	facts  check.Inspection
 	refuse func(protocol.Request) error // returns an error if the server rejects the request; may be nil
 }
 
 // goodServer returns a server that causes no findings.
 func goodServer(id string) *server {
-	return &server{Node: memory.New(), facts: protocol.Inspection{
+	return &server{Node: memory.New(), facts: check.Inspection{
 		Server: "valkey", Version: "9.1.2", Mode: "standalone", Role: "master", RunID: "run-of-" + id, History: "history-of-" + id,
-		Uptime: 26 * time.Hour, Persistence: protocol.Persistence{Log: "yes", Fsync: "always", Snapshots: "no"},
-		Memory: protocol.Memory{Used: 1_500_000, Max: 0, Policy: "noeviction"}, RoundTrip: 420 * time.Microsecond,
-		Clock: &protocol.Clock{Offset: 150 * time.Microsecond, Error: 210 * time.Microsecond},
+		Uptime: 26 * time.Hour, Persistence: check.Persistence{Log: "yes", Fsync: "always", Snapshots: "no"},
+		Memory: check.Memory{Used: 1_500_000, Max: 0, Policy: "noeviction"}, RoundTrip: 420 * time.Microsecond,
+		Clock: &check.Clock{Offset: 150 * time.Microsecond, Error: 210 * time.Microsecond},
 	}}
 }
 
-func (s *server) Inspect(context.Context, time.Duration) (protocol.Inspection, error) {
+func (s *server) Inspect(context.Context, time.Duration) (check.Inspection, error) {
 	return s.facts, nil
 }
 
@@ -80,13 +80,13 @@ func TestFindings(t *testing.T) {
 		{"evicts keys that expire", func(s []*server) { s[0].facts.Memory.Max, s[0].facts.Memory.Policy = 1e9, "volatile-ttl" }, nil, "warning maxmemory-policy volatile-ttl, the server may evict locks"},
 		{"would evict", func(s []*server) { s[0].facts.Memory.Policy = "allkeys-lru" }, nil, "note would evict locks (maxmemory-policy allkeys-lru) if it had a maxmemory"},
 		{"almost full", func(s []*server) { s[0].facts.Memory.Used, s[0].facts.Memory.Max = 95, 100 }, nil, "warning almost full"},
-		{"no persistence", func(s []*server) { s[0].facts.Persistence = protocol.Persistence{Log: "no", Snapshots: "no"} }, nil, "note stores nothing on disk"},
-		{"no persistence, guarded", func(s []*server) { s[0].facts.Persistence = protocol.Persistence{Log: "no", Snapshots: "no"} }, []redlatch.Option{redlatch.WithRestartGuard(time.Minute)}, "note stores nothing on disk"},
-		{"snapshots", func(s []*server) { s[0].facts.Persistence = protocol.Persistence{Log: "no", Snapshots: "60 1"} }, nil, "note snapshots and no log"},
-		{"unknown snapshots", func(s []*server) { s[0].facts.Persistence = protocol.Persistence{Log: "no"} }, nil, "note cannot read whether it saves snapshots"},
+		{"no persistence", func(s []*server) { s[0].facts.Persistence = check.Persistence{Log: "no", Snapshots: "no"} }, nil, "note stores nothing on disk"},
+		{"no persistence, guarded", func(s []*server) { s[0].facts.Persistence = check.Persistence{Log: "no", Snapshots: "no"} }, []redlatch.Option{redlatch.WithRestartGuard(time.Minute)}, "note stores nothing on disk"},
+		{"snapshots", func(s []*server) { s[0].facts.Persistence = check.Persistence{Log: "no", Snapshots: "60 1"} }, nil, "note snapshots and no log"},
+		{"unknown snapshots", func(s []*server) { s[0].facts.Persistence = check.Persistence{Log: "no"} }, nil, "note cannot read whether it saves snapshots"},
 		{"unknown replicas", func(s []*server) { s[0].facts.Replicas = -1 }, nil, "note does not report its replicas"},
-		{"unknown policy", func(s []*server) { s[0].facts.Memory = protocol.Memory{Used: 95, Max: 100} }, nil, "warning does not report maxmemory-policy"},
-		{"unknown limit", func(s []*server) { s[0].facts.Memory = protocol.Memory{Max: -1, Policy: "volatile-lru"} }, nil, "warning may evict locks"},
+		{"unknown policy", func(s []*server) { s[0].facts.Memory = check.Memory{Used: 95, Max: 100} }, nil, "warning does not report maxmemory-policy"},
+		{"unknown limit", func(s []*server) { s[0].facts.Memory = check.Memory{Max: -1, Policy: "volatile-lru"} }, nil, "warning may evict locks"},
 		{"untested guard", func(s []*server) {
 			s[0].facts.Persistence.Fsync, s[0].refuse = "everysec", refuses(refusal("OOM no"), acquires(""))
 		}, []redlatch.Option{redlatch.WithRestartGuard(time.Minute)}, "warning it is not known whether the restart guard works"},
@@ -103,7 +103,7 @@ func TestFindings(t *testing.T) {
 		{"unreadable version", func(s []*server) { s[0].facts.Version = "unstable" }, nil, ""},
 		{"lazy log", func(s []*server) { s[0].facts.Persistence.Fsync = "everysec" }, nil, "warning appendfsync everysec"},
 		{"unknown fsync", func(s []*server) { s[0].facts.Persistence.Fsync = "" }, nil, "note does not report appendfsync"},
-		{"unknown persistence", func(s []*server) { s[0].facts.Persistence = protocol.Persistence{} }, nil, "note does not report its persistence"},
+		{"unknown persistence", func(s []*server) { s[0].facts.Persistence = check.Persistence{} }, nil, "note does not report its persistence"},
 		{"clock ahead", func(s []*server) {
 			for i := range s {
 				s[i].facts.Clock.Offset = 3 * time.Second
@@ -112,7 +112,7 @@ func TestFindings(t *testing.T) {
 		{"clocks apart", func(s []*server) { s[2].facts.Clock.Offset = -5 * time.Second }, nil, "note fencing tokens may go backwards"},
 		{"clocks apart, with fences", func(s []*server) { s[2].facts.Clock.Offset = -5 * time.Second }, []redlatch.Option{redlatch.WithFence()}, "warning fencing tokens may go backwards"},
 		{"clock not known", func(s []*server) { s[0].facts.Clock = nil }, nil, ""},
-		{"nothing known", func(s []*server) { s[0].facts = protocol.Inspection{Memory: protocol.Memory{Used: -1, Max: -1}} }, nil, "note cannot read the server's INFO"},
+		{"nothing known", func(s []*server) { s[0].facts = check.Inspection{Memory: check.Memory{Used: -1, Max: -1}} }, nil, "note cannot read the server's INFO"},
 		{"no wait queue", func(s []*server) { s[0].refuse = refuses(denied, func(r protocol.Request) bool { return r.Wait }) }, nil, "note keeps no wait queue for locks: NOPERM"},
 		{"no fences", func(s []*server) { s[0].refuse = refuses(denied, func(r protocol.Request) bool { return r.Fenced }) }, nil, "note issues no fencing tokens for locks: NOPERM"},
 		{"no fences on a minority", func(s []*server) { s[0].refuse = refuses(denied, func(r protocol.Request) bool { return r.Fenced }) }, []redlatch.Option{redlatch.WithFence()}, "warning issues no fencing tokens for locks: NOPERM"},
@@ -365,8 +365,8 @@ func TestReportAsText(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := []*server{goodServer("a"), goodServer("b"), goodServer("c")}
 		s[1].facts.Clock.Offset = -3200 * time.Millisecond
-		s[1].facts.Memory = protocol.Memory{Used: 1_500_000, Max: 100_000_000, Policy: "allkeys-lru"}
-		s[0].facts.Persistence = protocol.Persistence{Log: "no", Snapshots: "no"}
+		s[1].facts.Memory = check.Memory{Used: 1_500_000, Max: 100_000_000, Policy: "allkeys-lru"}
+		s[0].facts.Persistence = check.Persistence{Log: "no", Snapshots: "no"}
 		s[1].facts.Persistence = s[0].facts.Persistence
 		s[2].refuse = refuses(errors.New("connection refused"), func(protocol.Request) bool { return true })
 		for i, name := range []string{"aaaa", "bbbb", "cccc"} {

@@ -1,10 +1,11 @@
-package check
+package checkup
 
 import (
 	"context"
 	"errors"
 	"strings"
 
+	"github.com/redlatch/redlatch/check"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -32,7 +33,7 @@ func (c *checker) tryWithoutInspector() {
 }
 
 // trial acquires and releases a lock, and reports whether the node has provided the feature that req requires.
-func (c *checker) trial(req protocol.Request) Ability {
+func (c *checker) trial(req protocol.Request) check.Ability {
 	a, err := inTime(c, 2, func(ctx context.Context) (protocol.Answer, error) {
 		defer c.release(ctx, req)
 		return c.pool.Ask(ctx, req)
@@ -45,9 +46,9 @@ func (c *checker) trial(req protocol.Request) Ability {
 	case err != nil || a.State != protocol.Yes:
 		return unknown
 	case req.Fenced && a.Fence == 0, req.Guard > 0 && !a.Guarded:
-		return Ability{AbilityNo, unsupported}
+		return check.Ability{State: check.AbilityNo, Why: unsupported}
 	}
-	return Ability{State: AbilityYes}
+	return check.Ability{State: check.AbilityYes}
 }
 
 // release deletes the key that the acquire req may have set.

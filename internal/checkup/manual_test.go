@@ -1,4 +1,4 @@
-package check_test
+package checkup_test
 
 import (
 	"regexp"
@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/check"
-	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/checkup"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -35,12 +35,12 @@ func (d deployment) warnings(t *testing.T) (texts []string) {
 	master := goodServer("a")
 	master.facts.Persistence.Fsync = "everysec" // a second finding, with its own advice
 	master.facts.Replicas = 2
-	master.facts.MinReplicas = &protocol.MinReplicas{ToWrite: 1, MaxLag: d.lag}
+	master.facts.MinReplicas = &check.MinReplicas{ToWrite: 1, MaxLag: d.lag}
 	if d.nodeTimeout > 0 {
 		master.facts.Mode = "cluster"
 		master.facts.ClusterTimeout = d.nodeTimeout
 	}
-	r := check.Run(t.Context(), check.Setup{
+	r := checkup.Run(t.Context(), checkup.Setup{
 		Pools: []pool.Pool{master}, Rule: quorum.Majority(1), Names: make([][]string, 1), NodeTimeout: time.Second,
 		Expiry: d.expiry, MinHold: d.minHold, Guard: d.guard, StartDelay: d.delay, Go: func(task func()) { go task() },
 	})
