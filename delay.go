@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/private"
 )
 
 // WithStartDelay lets the work begin only after the lock has been held for the duration d. If the key of an earlier holder
@@ -29,7 +30,9 @@ import (
 //
 // Calls return [ErrConfig] if d is shorter than the expiry, or if the client moves names between servers, as a Ring and a
 // MultiDBClient of go-redis do. [Mutex.Lock] and [Mutex.TryLock] also return ErrConfig.
-func WithStartDelay(d time.Duration) Option { return func(m *Mutex) { m.terms.StartDelay = d } }
+func WithStartDelay(d time.Duration) Option {
+	return func(p private.Mutex) { p.Terms().StartDelay = d }
+}
 
 var (
 	errDelayOnMutex = badConfig("WithStartDelay does not work with a Mutex: use Do, Lead or Hold, or pass WithStartDelay(0)")
@@ -39,6 +42,7 @@ var (
 // checkStartDelay returns an error if the start delay cannot keep its promise.
 func (m *Mutex) checkStartDelay() error {
 	switch {
+	case m.terms.StartDelay == 0:
 	case m.terms.StartDelay < m.terms.Expiry:
 		return badConfig("the start delay is %v: it must be at least the expiry, %v, and longer if a server has replicas", m.terms.StartDelay, m.terms.Expiry)
 	case m.locker.rehashes:

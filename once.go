@@ -9,6 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/private"
 )
 
 // minOnce is the shortest duration of Once. A standby must see the retained key within that time.
@@ -44,10 +45,7 @@ var errUnfinished = errors.New("the job has returned after its context had ended
 // The other errors are those of Do. With several permits, [WithShared] or [WithValue], Once returns [ErrConfig]. It ignores
 // [WithMinHold] and [WithPolling].
 func (l *Locker) Once(ctx context.Context, name string, d time.Duration, job func(context.Context) error, options ...Option) (ran bool, err error) {
-	m := l.NewMutex(name, slices.Concat([]Option{WithMaxWait(math.MaxInt64)}, options, []Option{WithMinHold(d)})...)
-	m.terms.Redsync.Once = true
-	m.terms.Redsync.Watchful = true
-	m.terms.Polling = lease.Polling{} // the holder must renew often even then
+	m := l.NewMutex(name, slices.Concat([]Option{WithMaxWait(math.MaxInt64)}, options, []Option{WithMinHold(d), asJob})...)
 	if job == nil {
 		return false, m.failed(errNilFunction)
 	}
@@ -73,4 +71,12 @@ func (m *Mutex) checkOnce(ctx context.Context) error {
 		return m.failed(badConfig("Once does not work with WithPermits, WithShared or WithValue: leave the option out"))
 	}
 	return m.checkAcquire(ctx)
+}
+
+// asJob is the last option of Once.
+func asJob(p private.Mutex) {
+	terms := p.Terms()
+	terms.Once = true
+	terms.Watchful = true
+	terms.Polling = lease.Polling{} // the holder must renew often even then
 }

@@ -9,9 +9,21 @@ import (
 	"github.com/redlatch/redlatch/internal/protocol"
 )
 
-// This file decides whether a call may proceed. Each of these checks includes the next one: checkAcquire,
-// checkConfigAndContext, checkConfig, checkCommonConfig. The first two return the finished error of a call. The others,
-// and checkRelease, return only the reason for such an error.
+// This file decides whether a call may proceed. Mutex.configure validates the settings once, and each call then reads the
+// results. The methods checkAcquire and checkConfigAndContext return the finished error of a call. The others return only
+// the reason for such an error.
+
+// configure applies the options, and validates the resulting settings.
+func (m *Mutex) configure(options ...Option) {
+	for i, option := range options {
+		if option == nil {
+			option = invalidOption(badConfig("option #%d is nil", i))
+		}
+		option((*privateMutex)(m))
+	}
+	m.err = m.checkCommonConfig()
+	m.acquireErr = cmp.Or(m.refused, m.checkOptions(), m.checkStartDelay())
+}
 
 // checkAcquire returns an error if a call with the given context must not try to acquire the lock.
 func (m *Mutex) checkAcquire(ctx context.Context) error {
@@ -24,8 +36,7 @@ func (m *Mutex) checkAcquire(ctx context.Context) error {
 	return m.checkNesting(ctx)
 }
 
-// checkConfigAndContext returns an error if the configuration is invalid or ctx has ended. The settings are checked on
-// every call, because an Option can be applied to a Mutex after NewMutex has returned.
+// checkConfigAndContext returns an error if the configuration is invalid or ctx has ended.
 func (m *Mutex) checkConfigAndContext(ctx context.Context) error {
 	if err := m.checkConfig(); err != nil {
 		return m.failed(err)
@@ -40,34 +51,20 @@ func (m *Mutex) checkConfigAndContext(ctx context.Context) error {
 // as the expiry, because some programs use a Mutex only to release a lock.
 func (m *Mutex) checkRelease(l *acquisition) error {
 	if l != nil {
-		return m.checkCommonConfig()
+		return m.err
 	}
-	if err := m.checkConfig(); err != nil {
-		return err
-	}
-	return ErrNotHeld
+	return cmp.Or(m.checkConfig(), ErrNotHeld)
 }
 
 // checkConfig returns an error if the configuration is invalid.
-func (m *Mutex) checkConfig() error {
-	if err := m.checkCommonConfig(); err != nil {
-		return err
-	}
-	if err := m.checkOptions(); err != nil {
-		return err
-	}
-	if m.terms.StartDelay != 0 {
-		return m.checkStartDelay()
-	}
-	return nil
-}
+func (m *Mutex) checkConfig() error { return cmp.Or(m.err, m.acquireErr) }
 
 // checkCommonConfig returns an error if a configuration problem, such as a nil pool, affects every method of m. It does
 // not check the settings that only some methods need.
 func (m *Mutex) checkCommonConfig() error {
 	switch {
-	case m.err != nil:
-		return m.err
+	case m.invalid != nil:
+		return m.invalid
 	case m.locker.err != nil:
 		return m.locker.err
 	case len(m.engine.Key) > config.MaxText:
@@ -75,8 +72,6 @@ func (m *Mutex) checkCommonConfig() error {
 	case m.locker.switches && !m.terms.IsDropIn():
 		return badConfig("a MultiDBClient switches between independent servers without their locks, so a lock could have two holders: " +
 			"use a client for one server, or pass one pool for each of three or more servers to New")
-	case m.terms.ForeignProblem() != nil:
-		return badConfig("%v", m.terms.ForeignProblem())
 	case !m.terms.AllowsReservedNames() && protocol.IsHelperKey(m.engine.Key):
 		return badConfig("this name is reserved for a helper key of another lock: use another name")
 	case m.terms.Fenced && !protocol.CanFence(m.engine.Key):

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/private"
 )
 
 // Two limits end the wait of a Lock for the previous Unlock. They matter only if a server's answer or a hook is slow.
@@ -64,7 +64,7 @@ func (m *Mutex) awaitUnlock(ctx context.Context) error {
 // a deferred one, serves no Lock, and is not recorded.
 func (h *handoffs) beginUnlock(m *Mutex) {
 	hasLock := m.Value() != ""
-	key := dropin.KeyOf(m.mutex)
+	key := private.Of(m.mutex).Key()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !hasLock || m.unlocked {
@@ -81,7 +81,7 @@ func (h *handoffs) beginUnlock(m *Mutex) {
 
 // endUnlock records that the Unlock of m returns.
 func (h *handoffs) endUnlock(m *Mutex) {
-	key := dropin.KeyOf(m.mutex)
+	key := private.Of(m.mutex).Key()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.unlocks[key].mutex == m {
@@ -100,7 +100,7 @@ func (h *handoffs) remove(key string) {
 // acquired records that m has acquired its lock. It returns a channel that is closed when the Unlock that has served m
 // returns, or nil if no such call is under way.
 func (h *handoffs) acquired(m *Mutex) <-chan struct{} {
-	key := dropin.KeyOf(m.mutex)
+	key := private.Of(m.mutex).Key()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	m.unlocked = false

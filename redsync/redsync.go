@@ -5,6 +5,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/nilable"
+	"github.com/redlatch/redlatch/internal/private"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
@@ -51,8 +52,8 @@ func New(pools ...redis.Pool) *Redsync {
 var noOwner = redlatch.WithOwner("")
 
 // defaults is an option that applies the default settings of the original redsync.
-func (r *Redsync) defaults(m *redlatch.Mutex) {
-	settings := dropin.Of(m).Settings
+func (r *Redsync) defaults(m private.Mutex) {
+	settings := &m.Terms().Redsync
 	*settings = dropin.Defaults()
 	settings.Served = r.handoffs.served
 	settings.Goroutine = goid.Get

@@ -3,9 +3,8 @@ package main
 import (
 	"slices"
 
-	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/status"
-	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/private"
 	"github.com/redlatch/redlatch/internal/protocol"
 )
 
@@ -16,8 +15,8 @@ import (
 var sharedKeys = []string{"{redlatch}:guard", "{redlatch}:node", "{redlatch}:configurations"}
 
 // allowReservedName is an option that makes the library accept a reserved name, unless the name is in sharedKeys.
-func allowReservedName(m *redlatch.Mutex) {
-	dropin.Of(m).Settings.AnyName = !slices.Contains(sharedKeys, m.Name())
+func allowReservedName(m private.Mutex) {
+	m.Terms().Redsync.AnyName = !slices.Contains(sharedKeys, m.Name())
 }
 
 // protectHelperKey returns a *usageError if the key of l might be a helper key in use. Deleting such a key could reset

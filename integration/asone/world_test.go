@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/private"
 	"github.com/redlatch/redlatch/redsync"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
@@ -65,7 +66,7 @@ func (w *world) startReplica(number int) *replica {
 	r := &replica{
 		number:  number,
 		address: "replica-" + strconv.Itoa(number),
-		guard:   func(*redlatch.Mutex) {},
+		guard:   func(private.Mutex) {},
 		dropIn:  redsync.New(pools...),
 	}
 	if w.guard > 0 { // a guard of 0 would turn the default protection off

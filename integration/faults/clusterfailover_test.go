@@ -18,6 +18,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/private"
 	"github.com/redlatch/redlatch/pool/goredis"
 )
 
@@ -171,7 +172,7 @@ func TestRestartGuardOfAnIdleClusterClient(t *testing.T) {
 }
 
 // shortGuard sets a restart guard that is short enough for a test to wait for it.
-func shortGuard(m *redlatch.Mutex) {
+func shortGuard(m private.Mutex) {
 	redlatch.WithExpiry(2 * time.Second)(m)
 	redlatch.WithRestartGuard(2 * time.Second)(m)
 }

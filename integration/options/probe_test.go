@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/private"
 	"github.com/redlatch/redlatch/internal/protocol"
 )
 
@@ -56,7 +57,7 @@ var probes = map[string]func(*scene) cell{
 	},
 	"WithNoWait": func(s *scene) cell {
 		defer s.rival().Release()
-		waitsByDefault := s.takes(func(*redlatch.Mutex) {}) > 0
+		waitsByDefault := s.takes(func(private.Mutex) {}) > 0
 		return yesIf(s.takes(redlatch.WithNoWait()) == 0 && waitsByDefault)
 	},
 	"WithPolling": func(s *scene) cell {

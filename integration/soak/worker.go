@@ -12,6 +12,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
 	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/private"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -114,7 +115,7 @@ func (w *worker) turn(r *rand.Rand) {
 		case 0:
 			w.call(history.Extend, m, w.limit(r), limits.bound(), m.Extend)
 		case 1:
-			w.call(history.Valid, m, w.limit(r), limits.bound(), dropin.Of(m).Valid)
+			w.call(history.Valid, m, w.limit(r), limits.bound(), private.Of(m).Valid)
 		}
 	}
 	switch r.IntN(32) {
@@ -123,7 +124,7 @@ func (w *worker) turn(r *rand.Rand) {
 		return
 	case 1: // the worker sleeps for longer than the expiry, and then still tries to use the lock
 		time.Sleep(between(r, expiry, expiry*5/4))
-		w.call(history.Valid, m, w.limit(r), limits.bound(), dropin.Of(m).Valid)
+		w.call(history.Valid, m, w.limit(r), limits.bound(), private.Of(m).Valid)
 		w.call(history.Extend, m, w.limit(r), limits.bound(), m.Extend)
 	}
 	again := r.IntN(2) == 0
@@ -202,7 +203,7 @@ func dropIn(r *rand.Rand) redlatch.Option {
 	settings.Tries = math.MaxInt
 	settings.Shuffle = r.IntN(2) == 0
 	settings.Delay = func(int) time.Duration { return 5*time.Millisecond + rand.N(45*time.Millisecond) }
-	return func(m *redlatch.Mutex) { *dropin.Of(m).Settings = settings }
+	return func(m private.Mutex) { m.Terms().Redsync = settings }
 }
 
 // hold sleeps to simulate work under the lock. The sleep is usually short, but sometimes lasts up to half of the

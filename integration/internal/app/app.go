@@ -17,6 +17,7 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/private"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
@@ -40,7 +41,7 @@ var (
 
 // WithTimeouts sets the expiry and the node timeout of a lock.
 func WithTimeouts(expiry, nodeTimeout time.Duration) redlatch.Option {
-	return func(m *redlatch.Mutex) {
+	return func(m private.Mutex) {
 		redlatch.WithExpiry(expiry)(m)
 		redlatch.WithNodeTimeout(nodeTimeout)(m)
 	}

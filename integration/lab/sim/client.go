@@ -9,7 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
-	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/private"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -383,7 +383,7 @@ func (c *client) lock(ctx context.Context, m *mutex, cy *cycle) (string, bool) {
 func (c *client) reacquire(ctx context.Context, m *mutex, value string, lost error) (string, bool) {
 	start := c.beginCall("Extend acquires the lock again", mixString(uint64(history.Lock), c.networkKey(value)))
 	m.beginLock(ctx, true)
-	err := dropin.Of(m.Mutex).Reacquire(ctx, lost)
+	err := private.Of(m.Mutex).Reacquire(ctx, lost)
 	if err == lost {
 		return value, true
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/private"
 )
 
 // A modelLock is a lock that a modelClient has acquired with Hold, or with the drop-in.
@@ -40,7 +41,7 @@ func (s *modelReplay) dropIn(recurs bool) redlatch.Option {
 	if recurs {
 		settings.Generate = func() (string, error) { return "value", nil }
 	}
-	return func(m *redlatch.Mutex) { *dropin.Of(m).Settings = settings }
+	return func(m private.Mutex) { m.Terms().Redsync = settings }
 }
 
 // lockWithDropIn acquires the lock with Lock, and sets c.held.

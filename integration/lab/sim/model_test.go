@@ -12,9 +12,9 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/lab/model"
-	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/lock/machine"
 	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/private"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
@@ -364,7 +364,7 @@ func (s *modelReplay) ask(e model.Event) {
 	}
 	options := []redlatch.Option{
 		redlatch.WithExpiry(expiry), redlatch.WithNodeTimeout(limit), redlatch.WithRestartGuard(guard), redlatch.WithStartDelay(delay),
-		func(m *redlatch.Mutex) { *dropin.Of(m).Machine = c },
+		func(m private.Mutex) { m.Terms().Machine = c },
 	}
 	if retains {
 		options = append(options, redlatch.WithMinHold(s.minHold()))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
+	"github.com/redlatch/redlatch/internal/private"
 	"github.com/redlatch/redlatch/internal/protocol"
 )
 
@@ -67,8 +68,8 @@ func readerOwner(value string) string {
 // makeReader makes one Mutex of the call a reader. The caller holds the world's mu.
 func (k *compositeCall) makeReader(m *mutex) {
 	owner := "reader-" + k.owner(m.lock)
-	redlatch.WithShared()(m.Mutex)
-	redlatch.WithOwner(owner)(m.Mutex)
+	private.Of(m.Mutex).Apply(redlatch.WithShared())
+	private.Of(m.Mutex).Apply(redlatch.WithOwner(owner))
 	k.client.world.judge.readers[owner] = k
 }
 

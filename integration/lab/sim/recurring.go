@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
+	"github.com/redlatch/redlatch/internal/private"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
@@ -224,4 +224,6 @@ const firstMark = time.Minute
 // markRound marks the next acquires of m with the time for which their call will have waited. The rounds of a call with one
 // value send equal requests otherwise, and a lane can delay a request until a later round has begun. The mark is an addition
 // to CounterTTL, because only the goroutine of the call reads that setting, and a longer time is harmless.
-func (m *mutex) markRound(waited time.Duration) { redlatch.WithCounterTTL(firstMark + waited)(m.Mutex) }
+func (m *mutex) markRound(waited time.Duration) {
+	private.Of(m.Mutex).Terms().CounterTTL = firstMark + waited
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
+	"github.com/redlatch/redlatch/internal/private"
 )
 
 // On a young server, Lead holds its lock for a while before it calls its function. The judge then needs two times: it checks the
@@ -55,9 +56,9 @@ func (l *link) isNewTo(who *identity) bool {
 // onDelay returns an option for Lead, which calls begins for each acquisition that may be followed by a delay.
 func (c *client) onDelay(begins func()) redlatch.Option {
 	if !c.world.s.hasYoungServers() {
-		return func(*redlatch.Mutex) {} // so that most leaders have no hook
+		return func(private.Mutex) {} // so that most leaders have no hook
 	}
-	return func(m *redlatch.Mutex) {
+	return func(m private.Mutex) {
 		acquired := false // guarded by the world's mu; the program may later use the Mutex for other calls
 		redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
 			c.world.mu.Lock()

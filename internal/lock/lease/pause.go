@@ -30,7 +30,7 @@ func (s *Terms) guardHeedsMemory() bool { return s.Guard != 0 && s.StartDelay ==
 func (s *Terms) SparesOuterLocks() bool { return s.Redsync.Goroutine != nil && s.Pause() > 0 }
 
 // watchful reports whether the holder relies on package restart even if its process is new.
-func (s *Terms) watchful() bool { return s.Redsync.Watchful && s.Pause() > 0 }
+func (s *Terms) watchful() bool { return s.Watchful && s.Pause() > 0 }
 
 // WorkDelay returns how long the work waits after the lock has been acquired.
 //

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/private"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
@@ -59,7 +59,7 @@ func TestReleaseLeavesTheQueueAfterDisorder(t *testing.T) {
 				link.ClearRequests()
 				if fault == "sent twice, and expired" {
 					time.Sleep(locktest.Expiry)
-					w.Must(dropin.Of(m).Reacquire(w.Context(), redlatch.ErrLost))
+					w.Must(private.Of(m).Reacquire(w.Context(), redlatch.ErrLost))
 				}
 				w.Must(m.Unlock(w.Context()))
 				if release := link.Requests()[0]; release.Op != protocol.Release || release.Again != (fault != "none") {

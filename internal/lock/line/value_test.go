@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/private"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
@@ -174,7 +174,7 @@ func revivedKeyIsNotAVote(w *locktest.World, options ...redlatch.Option) {
 	w.Nodes[1].Clear()
 	w.WantErr(g.Extend(w.Context()), redlatch.ErrNoQuorum, pool.ErrQuarantined)
 	time.Sleep(time.Until(g.Until())) // the nodes 0 and 2 still have their keys
-	w.WantErr(dropin.Of(g.Mutex).Extend(w.Context()), redlatch.ErrLost)
+	w.WantErr(private.Of(g.Mutex).Extend(w.Context()), redlatch.ErrLost)
 	w.Must(g.Unlock(w.Context()))
 	w.WantNoKeys()
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/private"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
@@ -165,7 +165,7 @@ func TestOnlyNodeUnresponsive(t *testing.T) {
 			run(t, 1, func(w *locktest.World) {
 				m := w.Lock()
 				w.Faulty[0].Hang()
-				calls := []func(context.Context) error{m.Extend, dropin.Of(m).Valid, w.Locker.NewMutex("other").TryLock, m.Unlock}
+				calls := []func(context.Context) error{m.Extend, private.Of(m).Valid, w.Locker.NewMutex("other").TryLock, m.Unlock}
 				for _, call := range calls {
 					start := time.Now()
 					w.WantErr(call(context.Background()))

@@ -80,7 +80,7 @@ func TestExtendPostponesTheRenewal(t *testing.T) {
 			if sent := w.TakeSent(0); len(sent) != 100 {
 				t.Errorf("the node received %d requests, want 100", len(sent))
 			}
-			redlatch.WithExpiry(time.Second)(m)
+			locktest.Apply(m, redlatch.WithExpiry(time.Second))
 			w.Must(m.Extend(w.Context()))
 			time.Sleep(time.Minute)
 			w.WantHeld(ctx)

@@ -19,6 +19,7 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/private"
 )
 
 // KillMargin is how long before the lock expires the command is killed, at the latest. The margin is needed because
@@ -171,7 +172,7 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 }
 
 // standBy is an option that makes redlatch.Locker.Hold acquire the lock as Once does.
-func standBy(m *redlatch.Mutex) { dropin.Of(m).Settings.Once = true }
+func standBy(m private.Mutex) { m.Terms().Once = true }
 
 // retainUntil returns the end of Once or MinHold for a run that began to wait at the given time. Call it when the command
 // starts. Once counts that wait, and MinHold counts the start delay.

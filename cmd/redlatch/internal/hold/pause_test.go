@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/private"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/memory"
@@ -153,7 +154,7 @@ func TestSignalDuringDelayOnNewServer(t *testing.T) {
 	var released time.Duration
 	lines, err := waitOn(t, "a:1", func(c *Config, all []*fakeServer) {
 		timed(c, &released)
-		c.Options = append(c.Options, redlatch.WithMinHold(time.Hour), func(*redlatch.Mutex) {
+		c.Options = append(c.Options, redlatch.WithMinHold(time.Hour), func(private.Mutex) {
 			time.Sleep(5*time.Minute - 500*time.Millisecond)
 			all[0].node.Clear()
 		})

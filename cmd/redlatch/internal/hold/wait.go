@@ -15,7 +15,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/terminal"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
-	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/private"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -111,10 +111,10 @@ func (w *waiter) warnOfConflict(err error) {
 
 // observeServers is an option that makes the lock call w.observe. The events of a hook are not enough: a server that
 // restarts fails only once, although it first refuses connections and then waits for the restart guard.
-func (w *waiter) observeServers(m *redlatch.Mutex) { dropin.Of(m).Settings.Observe = w.observe }
+func (w *waiter) observeServers(m private.Mutex) { m.Terms().Observe = w.observe }
 
 // watchful is an option that protects the command after a restart, as Lead is.
-func watchful(m *redlatch.Mutex) { dropin.Of(m).Settings.Watchful = true }
+func watchful(m private.Mutex) { m.Terms().Watchful = true }
 
 // observe records the current failure of a server, or nil.
 func (w *waiter) observe(server int, failure error) {

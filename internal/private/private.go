@@ -1,0 +1,52 @@
+// Package private gives the drop-in, the command and the tests access to the parts of a redlatch.Mutex that are not API.
+//
+// Programs cannot import this package. So they cannot obtain a [Mutex], which is the argument of each redlatch.Option.
+package private
+
+import (
+	"context"
+
+	"github.com/redlatch/redlatch/internal/lock/lease"
+)
+
+// A Mutex is the private side of a redlatch.Mutex.
+type Mutex interface {
+	// Name returns the name of the lock.
+	Name() string
+
+	// Key returns the key of the lock, which consists of its prefix and its name.
+	Key() string
+
+	// Terms returns the settings of the lock. Only options may change the settings that the mutex validates.
+	Terms() *lease.Terms
+
+	// Apply applies a further option, as redsync's Option.Apply does, and validates the settings again. It must not run
+	// concurrently with a method of the mutex.
+	//
+	// If the option would keep the mutex from releasing the lock that it holds, the option has no effect. From then on, the
+	// mutex can only release its lock, and other calls return ErrConfig.
+	Apply(option func(Mutex))
+
+	// Valid returns nil if a quorum of the nodes has the lock's key with the holder's value. Otherwise, it returns the
+	// same kind of error as Extend.
+	Valid(ctx context.Context) error
+
+	// Extend is like the mutex's own Extend, but only the nodes decide. It succeeds if a quorum has extended the key, even
+	// after Until, or if Unlock has begun meanwhile. After Until, it restores no key.
+	Extend(ctx context.Context) error
+
+	// Reacquire acquires an expired lock again, unless another client holds it. The argument "lost" is the error from
+	// Extend. If the mutex has no expired lock to reacquire, Reacquire returns that error unchanged.
+	Reacquire(ctx context.Context, lost error) error
+}
+
+// A Handle is embedded in a redlatch.Mutex. Its only method is unexported, so the mutex gains no public name.
+type Handle struct{ mutex Mutex }
+
+// NewHandle returns the Handle through which [Of] finds m.
+func NewHandle(m Mutex) Handle { return Handle{m} }
+
+func (h *Handle) private() Mutex { return h.mutex }
+
+// Of returns the private side of a *redlatch.Mutex from NewMutex.
+func Of(mutex interface{ private() Mutex }) Mutex { return mutex.private() }

@@ -1,0 +1,56 @@
+package redlatch
+
+import (
+	"context"
+
+	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/private"
+)
+
+// handle is embedded in Mutex. With this name, the field is unexported.
+type handle = private.Handle
+
+// A privateMutex is a Mutex with the methods of [private.Mutex].
+type privateMutex Mutex
+
+// mutexOf returns the Mutex to which an option is being applied.
+func mutexOf(p private.Mutex) *Mutex { return (*Mutex)(p.(*privateMutex)) }
+
+func (p *privateMutex) Name() string        { return p.name }
+func (p *privateMutex) Key() string         { return p.engine.Key }
+func (p *privateMutex) Terms() *lease.Terms { return &p.terms }
+
+func (p *privateMutex) Valid(ctx context.Context) error { return mutexOf(p).valid(ctx) }
+
+func (p *privateMutex) Extend(ctx context.Context) error {
+	return mutexOf(p).extendCall(ctx, lease.ByServers)
+}
+
+func (p *privateMutex) Reacquire(ctx context.Context, lost error) error {
+	return mutexOf(p).reacquire(ctx, lost)
+}
+
+func (p *privateMutex) Apply(option func(private.Mutex)) {
+	m := mutexOf(p)
+	if m.current().mustBeReleased() && !m.canReleaseWith(option) {
+		option = refuse
+	}
+	m.configure(option)
+}
+
+// canReleaseWith reports whether Unlock would still delete the same key after the option was applied to m.
+func (m *Mutex) canReleaseWith(option Option) bool {
+	locker := Locker{servers: m.locker, defaults: m.lockOptions}
+	trial := locker.NewMutex(m.name, option)
+	return trial.err == nil && trial.engine.Key == m.engine.Key
+}
+
+// refuse takes the place of an option that would keep a held lock from being released.
+func refuse(p private.Mutex) {
+	mutexOf(p).refused = badConfig("an option was applied that would keep the held lock from being released: pass that option to NewMutex")
+}
+
+// mustBeReleased reports whether the Mutex has acquired or extended l, and has not begun to release it. The lock may be nil.
+func (l *acquisition) mustBeReleased() bool {
+	return l != nil && !l.Lease.Until().IsZero() && !l.Lease.Ended()
+}
