@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/nilable"
 	"github.com/redlatch/redlatch/internal/protocol"
 )
 
@@ -37,5 +38,10 @@ type Subscriber interface {
 	Subscribe(ctx context.Context, channel string, subscribed func(), message func(payload string)) error
 }
 
-// NewRedis returns a Pool that sends its commands through c.
-func NewRedis(c Commander) Pool { return protocol.NewRedis(c) }
+// NewRedis returns a Pool that sends its commands through c, or nil if c is nil.
+func NewRedis(c Commander) Pool {
+	if nilable.IsNil(c) {
+		return nil
+	}
+	return protocol.NewRedis(c)
+}

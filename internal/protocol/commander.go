@@ -11,50 +11,15 @@ import (
 // connection.
 var ErrClosed = errors.New("the server closed the connection")
 
-// A Commander sends commands to a Redis server. A driver for a client library implements only this
-// interface, and optionally [Subscriber].
+// A Commander sends commands to a Redis server. It has the methods of pool.Commander, which states their contract.
 type Commander interface {
-	// Do sends a command and returns the reply. The first argument is the name of the command. Each
-	// argument is a string or an int64. The reply is nil, an int64, a string, or a []any of such
-	// replies.
-	//
-	// Do returns when ctx is done or timeout has passed, whichever is first. A timeout of 0 means
-	// no timeout. Once ctx is done, the client library should not send the command again.
-	//
-	// If the server has replied with an error, Do returns a [*ServerError]. Other errors show why
-	// there was no reply. The error matches [ErrNotSent] if the command was not sent, and
-	// [ErrClosed] if the connection was closed. It matches [ErrNoAnswer] if the timeout has passed,
-	// and the context's error if ctx is done.
-	//
-	// A READONLY reply means that the server has become a replica. Do then closes the connection,
-	// since a new one might reach the new master, and returns a [*ServerError] that also matches
-	// ErrClosed.
-	//
-	// The boolean result reports whether the client library may have sent the command more than
-	// once. Some libraries send a command again if no reply arrives. The reply to the second
-	// attempt may then depend on the effect of the first attempt. An error reply always belongs to
-	// the last attempt.
 	Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error)
-
-	// Idle returns the number of idle connections. The server may have closed all of them, so Ask
-	// may have to retry a command that many times.
 	Idle() int
 }
 
-// A Subscriber is a Commander that can also subscribe to a channel.
+// A Subscriber is a Commander that can also subscribe to a channel. It has the methods of pool.Subscriber.
 type Subscriber interface {
 	Commander
-
-	// Subscribe subscribes to a channel. It runs the first callback once the server has confirmed
-	// the subscription, and then passes each message to the second callback. The callbacks run one
-	// at a time and in order, and never after Subscribe has returned.
-	//
-	// Subscribe must not share its connection with the Do method. Subscribe detects a dead
-	// connection within a minute.
-	//
-	// Subscribe blocks until ctx is done or the connection breaks, and returns the reason. It
-	// returns a [*ServerError] if the server refuses the subscription. Subscribe closes the
-	// connection before it returns.
 	Subscribe(ctx context.Context, channel string, subscribed func(), message func(payload string)) error
 }
 
