@@ -63,7 +63,7 @@ func OnPool(p pool.Pool) Redis {
 	}
 }
 
-// argument converts arg to a type that a [protocol.Commander] accepts. It copies texts, because the client can still send
+// argument converts arg to a type that a [pool.Commander] accepts. It copies texts, because the client can still send
 // the command after the caller has given up.
 func argument(arg any) (any, error) {
 	switch arg := arg.(type) {

@@ -9,7 +9,6 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -56,15 +55,6 @@ func (c *config) ofLock(e redlatch.Event) series {
 		s.lock = nameAttribute(c.lockName(e.Name))
 	}
 	return s
-}
-
-// nameAttribute returns the value of the attribute redlatch.lock.name. An OTLP exporter drops a whole batch if one string
-// in the batch is not valid UTF-8, or if the batch is too large.
-func nameAttribute(name string) string {
-	if name == "" {
-		return ""
-	}
-	return display.Text(name)
 }
 
 var outcomes = map[redlatch.EventKind]string{

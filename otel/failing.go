@@ -3,11 +3,10 @@ package otel
 import (
 	"context"
 	"sync"
-	"weak"
 
 	"go.opentelemetry.io/otel/metric"
 
-	"github.com/redlatch/redlatch/internal/health"
+	"github.com/redlatch/redlatch"
 )
 
 // A failingGauge keeps the gauge redlatch.node.failing up to date. It follows the health of each server that has ever
@@ -26,7 +25,7 @@ func newFailingGauge(gauge metric.Int64UpDownCounter) *failingGauge {
 // A followedServer is a server as one Redis client sees it. Several servers can belong to one series.
 type followedServer struct {
 	series series
-	health weak.Pointer[health.State] // nil after the Redis client has been garbage collected
+	health redlatch.NodeHealth
 }
 
 // A share is the part of a series that one server has added.
@@ -37,12 +36,12 @@ type share struct {
 
 // follow handles an event of a server. The change is 1 for NodeFailed, and -1 for NodeRecovered.
 func (g *failingGauge) follow(ctx context.Context, change int64, node series, attributes metric.MeasurementOption) {
-	state := health.FromContext(ctx)
-	if state == nil { // only the events are known
+	health, known := redlatch.NodeHealthOf(ctx)
+	if !known { // only the events are known
 		g.Add(ctx, change, attributes)
 		return
 	}
-	server := followedServer{series: node, health: weak.Make(state)}
+	server := followedServer{series: node, health: health}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.servers[server] == nil {
@@ -56,10 +55,10 @@ func (g *failingGauge) update(ctx context.Context) {
 	defer g.mu.Unlock()
 	for server, share := range g.servers {
 		var value int64
-		switch state := server.health.Value(); {
-		case state == nil:
+		switch failing, known := server.health.Failing(); {
+		case !known:
 			delete(g.servers, server)
-		case state.Failing():
+		case failing:
 			value = 1
 		}
 		if value != share.value {

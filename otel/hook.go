@@ -12,7 +12,6 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/internal/display"
 )
 
 // expiryDelay is how long an expired lock still counts as held if no event reports its release or loss. This delay
@@ -107,7 +106,7 @@ func (h *hook) traceAcquire(ctx context.Context, e redlatch.Event, now time.Time
 	_, span := h.tracer.Start(ctx, "redlatch.acquire", trace.WithTimestamp(now.Add(-e.Took)))
 	h.describe(span, e)
 	if e.Err != nil && errorType(e.Err) != taken {
-		span.SetStatus(codes.Error, display.Escape(e.Err.Error()))
+		span.SetStatus(codes.Error, printable(e.Err.Error()))
 	}
 	span.End(trace.WithTimestamp(now))
 	return span
@@ -173,7 +172,7 @@ func (h *hook) end(ctx context.Context, e redlatch.Event) {
 	h.held.Add(ctx, -1, hold.attributes)
 	h.describe(hold.span, e)
 	if e.Err != nil {
-		hold.span.SetStatus(codes.Error, display.Escape(e.Err.Error()))
+		hold.span.SetStatus(codes.Error, printable(e.Err.Error()))
 	}
 	hold.span.End()
 }

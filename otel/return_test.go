@@ -5,11 +5,11 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+	"unsafe"
 
 	"go.opentelemetry.io/otel/attribute"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/internal/proof/texts"
 	"github.com/redlatch/redlatch/otel"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
@@ -42,9 +42,10 @@ func TestExpiredLockReadsNoContext(t *testing.T) {
 }
 
 func TestAttributesAreCopied(t *testing.T) {
-	group, overwrite := texts.Reused("billing")
+	request := []byte("billing")
+	group := unsafe.String(unsafe.SliceData(request), len(request)) // like a string of Fiber
 	option := otel.WithAttributes(attribute.String("group", group))
-	overwrite()
+	copy(request, "another")
 	inWorld(t, []pool.Pool{memory.New()}, []otel.Option{option}, func(w *world) {
 		if err := w.locker.NewMutex("job", w.hooks).TryLock(w.Context()); err != nil {
 			w.Fatal(err)
