@@ -41,9 +41,9 @@ an unset variable could give each machine a lock of its own.
 Redlatch rejects passwords on the command line, where all users can read them.
 It takes the password from the URL in a variable, from --password-file, from
 REDLATCH_PASSWORD or from REDLATCH_PASSWORD_FILE, in this order. Line breaks at
-the end of the file are ignored. If a server rejects the password, redlatch
-retries without a byte order mark (decoding UTF-16), surrounding spaces or
-quotes. Each rejected attempt appears in the server's ACL LOG.
+the end of the file or of REDLATCH_PASSWORD are ignored. Spaces and quotes
+belong to the password. If a server rejects a password that has them around it,
+the error says so.
 
 Redlatch reads a regular password file again for each new connection, so you
 can rotate the password while a command runs. If the file is unreadable or
@@ -173,12 +173,12 @@ func (c *connection) nodeTimeout() (time.Duration, error) {
 // password returns the password for servers whose URL has none, and the file from which it was read, if any. The flag takes
 // precedence over REDLATCH_PASSWORD, and that variable over REDLATCH_PASSWORD_FILE.
 func (c *connection) password() (password, file string, err error) {
-	password, file = os.Getenv("REDLATCH_PASSWORD"), c.value("password-file")
+	password, file = servers.TrimLineBreaks(os.Getenv("REDLATCH_PASSWORD")), c.value("password-file")
 	if file == "" {
 		return password, "", nil
 	}
 	if password != "" && !c.flags.Changed("password-file") {
-		if !containsPassword(file, password) {
+		if servers.PeekPassword(file) != password {
 			c.warn("REDLATCH_PASSWORD_FILE is ignored, because REDLATCH_PASSWORD is set: unset one of them")
 		}
 		return password, "", nil
@@ -188,12 +188,6 @@ func (c *connection) password() (password, file string, err error) {
 		c.warn("the file of " + c.source("password-file") + " is empty: write the password to it")
 	}
 	return password, file, flagError(c.source("password-file"), err)
-}
-
-// containsPassword reports whether a regular file contains the password. It does not read from a pipe.
-func containsPassword(file, password string) bool {
-	saved := servers.PeekPassword(file)
-	return saved != "" && servers.Trim(saved) == servers.Trim(password)
 }
 
 // open returns the configuration of the servers, and does not connect to them. If a flag is invalid, the error is a

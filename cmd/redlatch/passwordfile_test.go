@@ -51,3 +51,11 @@ func TestPasswordPipeIsReadOnce(t *testing.T) {
 	go os.WriteFile(pipe, []byte("Secret\n"), 0o600) // if this fails, so does the command
 	outputOf(t, 0, "status", "--redis", server.Addr(), "--password-file", pipe, "job")
 }
+
+// A Secret of Kubernetes that was created with echo ends in a line break.
+func TestPasswordVariableWithLineBreak(t *testing.T) {
+	server := miniredis.RunT(t)
+	server.RequireAuth("Secret")
+	t.Setenv("REDLATCH_PASSWORD", "Secret\r\n")
+	outputOf(t, 0, "status", "--redis", server.Addr(), "job")
+}

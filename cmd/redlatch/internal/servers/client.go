@@ -63,7 +63,7 @@ func newClient(o redis.UniversalOptions, t transport, plainRemedy string, seen *
 	// Go-redis passes its options on to the clients of the Sentinels, which have no hooks and must keep ReadTimeout.
 	addHooks := func(c *redis.Client) {
 		c.AddHook(&diagnosis{
-			masterName: o.MasterName, hasSentinelPassword: o.SentinelPassword != "", database: o.DB,
+			masterName: o.MasterName, sentinelPassword: o.SentinelPassword, database: o.DB,
 			encrypted: t.encrypted, plainRemedy: plainRemedy, contact: seen,
 		})
 		if !hasReadTimeout {

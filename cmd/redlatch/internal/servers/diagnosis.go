@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -20,11 +21,11 @@ import (
 // cause becomes a part of the error, so that all subcommands show it. The hook also sees the commands that set up a
 // connection.
 type diagnosis struct {
-	masterName          string
-	hasSentinelPassword bool
-	database            int
-	encrypted           bool
-	plainRemedy         string // see Access.plainRemedy
+	masterName       string
+	sentinelPassword string
+	database         int
+	encrypted        bool
+	plainRemedy      string // see Access.plainRemedy
 
 	contact    *contact
 	answered   atomic.Bool // the server has sent a reply
@@ -92,10 +93,11 @@ func (d *diagnosis) explainSentinels(err error) error {
 	switch text := err.Error(); {
 	case errors.Is(err, redis.Nil): // the result must not match redis.Nil, which is a valid reply to a command
 		return &diagnosed{text: fmt.Sprintf("the Sentinels know no master named %s (correct master_name: SENTINEL MASTERS lists the names)", display.Quoted(d.masterName))}
-	case strings.Contains(text, "NOAUTH") && !d.hasSentinelPassword:
+	case strings.Contains(text, "NOAUTH") && d.sentinelPassword == "":
 		return explain(err, "NOAUTH the Sentinels require a password", "add sentinel_password to the URL in REDLATCH_REDIS")
 	case strings.Contains(text, "WRONGPASS"), strings.Contains(text, "invalid password"):
-		return explain(err, "WRONGPASS the Sentinels reject the password", "correct sentinel_username and sentinel_password")
+		remedy := cmp.Or(flawOf(d.sentinelPassword), "correct sentinel_username and sentinel_password")
+		return explain(err, "WRONGPASS the Sentinels reject the password", remedy)
 	case strings.Contains(strings.ToLower(text), "unknown command") && strings.Contains(text, "authenticate"), strings.Contains(text, "ERR AUTH"):
 		return explain(err, "ERR AUTH is rejected by the Sentinels", "remove sentinel_password from the URL")
 	case strings.Contains(text, "unknown command"):

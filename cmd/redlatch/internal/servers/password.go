@@ -4,10 +4,10 @@ import (
 	"context"
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"unicode/utf8"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -16,8 +16,12 @@ import (
 // password that a user has passed in place of the name.
 func ReadPassword(file string) (string, error) {
 	text, err := readFile(file)
-	return strings.TrimRight(text, "\r\n"), err
+	return TrimLineBreaks(decode(text)), err
 }
+
+// TrimLineBreaks removes the line breaks at the end of a password from a file or a variable. Every other character
+// belongs to the password.
+func TrimLineBreaks(password string) string { return strings.TrimRight(password, "\r\n") }
 
 // PeekPassword is like [ReadPassword], but returns "" after an error, or if the file is not regular. A pipe can be read
 // only once.
@@ -71,14 +75,6 @@ func WithoutPasswords(list string) string {
 	return strings.Join(texts, ",")
 }
 
-// otherReadings returns what a password can mean if an editor or a shell has added characters to it. Each reading
-// removes more than the previous one.
-func otherReadings(password string) []string {
-	decoded := strings.TrimRight(decode(password), "\r\n")
-	readings := slices.Compact([]string{password, decoded, strings.TrimFunc(decoded, isBlank), Trim(decoded)})
-	return slices.DeleteFunc(readings[1:], func(reading string) bool { return reading == "" })
-}
-
 // A login sends the passwords for one server, or for all servers of a Cluster. It is safe for concurrent use.
 type login struct {
 	mu sync.Mutex
@@ -88,18 +84,15 @@ type login struct {
 	accepted [2]string
 }
 
-// candidates returns the passwords to try, in order: the password as it is, its [otherReadings], and the last other one
-// that was accepted. A password file can change before the server knows the new password.
-func (l *login) candidates(password string) []string {
-	all := append([]string{password}, otherReadings(password)...)
+// fallback returns the last accepted password that differs from the rejected one, or "" if there is none. A password
+// file can change before the server knows the new password.
+func (l *login) fallback(rejected string) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, accepted := range l.accepted {
-		if accepted != "" && !slices.Contains(all, accepted) {
-			return append(all, accepted)
-		}
+	if l.accepted[0] != rejected {
+		return l.accepted[0]
 	}
-	return all
+	return l.accepted[1]
 }
 
 // accept records that a server has accepted a password.
@@ -111,28 +104,50 @@ func (l *login) accept(password string) {
 	}
 }
 
-// send sends a command that ends in a password. It tries the next candidate only if the server rejects the password.
-func (l *login) send(ctx context.Context, cmd redis.Cmder, next redis.ProcessHook) (err error) {
+// send sends a command that ends in a password. If the server rejects the password, send repeats the command with the
+// [login.fallback], if one exists.
+func (l *login) send(ctx context.Context, cmd redis.Cmder, next redis.ProcessHook) error {
 	args := cmd.Args()
 	password, _ := args[len(args)-1].(string)
-	for _, candidate := range l.candidates(password) {
-		args[len(args)-1] = candidate
+	try := func(password string) error {
+		args[len(args)-1] = password
 		cmd.SetErr(nil)
-		err = next(ctx, cmd)
+		err := next(ctx, cmd)
 		if err == nil {
-			l.accept(candidate)
+			l.accept(password)
 		}
-		if !isWrongPassword(err) {
-			break
-		}
+		return err
 	}
-	switch {
-	case isWrongPassword(err) && strings.ContainsAny(Trim(decode(password)), "\r\n"):
-		return explain(err, strings.TrimSuffix(err.Error(), "."), "the password has several lines: save only the password")
+	err := try(password)
+	if fallback := l.fallback(password); isWrongPassword(err) && fallback != "" {
+		err = try(fallback)
+	}
+	switch flaw := flawOf(password); {
+	case isWrongPassword(err) && flaw != "":
+		return explain(err, strings.TrimSuffix(err.Error(), "."), flaw)
 	case isUnknownCommand(err): // the reply repeats the arguments
 		return explain(err, "ERR AUTH is an unknown command", "connect to this server without a password")
 	}
 	return err
+}
+
+// flawOf names what an editor or a shell has probably done to a rejected password, and the remedy. It returns "" if the
+// password looks ordinary. The result contains no part of the password.
+func flawOf(password string) string {
+	bare := strings.TrimFunc(password, isBlank)
+	switch {
+	case strings.ContainsAny(bare, "\r\n"):
+		return "the password has several lines: save only the password"
+	case unquote(bare) != bare:
+		return "the password has quotes around it: remove them, and any spaces beside them"
+	case strings.HasPrefix(password, string(byteOrderMark)):
+		return "the password begins with a byte order mark: remove the mark"
+	case bare != password:
+		return "the password has spaces, line breaks or invisible characters around it: remove them"
+	case !utf8.ValidString(password):
+		return "the password is not valid UTF-8: save it in the encoding that the server's password has"
+	}
+	return ""
 }
 
 // hasPassword reports whether the last argument of cmd is a password.

@@ -7,12 +7,15 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 	"unicode/utf16"
 
 	"github.com/alicebob/miniredis/v2"
+	miniserver "github.com/alicebob/miniredis/v2/server"
 )
 
 // placesOfPasswords are lists of servers. PW stands for a password that is not percent-encoded.
@@ -137,35 +140,91 @@ func ping(t *testing.T, list string, access Access) string {
 	return ""
 }
 
+// watchLogins returns a function that lists the logins that the server has received, such as "AUTH secret".
+func watchLogins(server *miniredis.Miniredis) func() []string {
+	var mu sync.Mutex
+	var logins []string
+	server.Server().SetPreHook(func(_ *miniserver.Peer, command string, args ...string) bool {
+		if command == "AUTH" || command == "HELLO" && len(args) > 1 {
+			mu.Lock()
+			defer mu.Unlock()
+			logins = append(logins, command+" "+args[len(args)-1])
+		}
+		return false
+	})
+	return func() []string {
+		mu.Lock()
+		defer mu.Unlock()
+		return slices.Clone(logins)
+	}
+}
+
 func TestPasswordAsSaved(t *testing.T) {
-	for _, test := range []struct{ saved, password, err string }{
-		{"Sésame\r\n", "Sésame", ""},
-		{"\ufeffSésame\r\n", "Sésame", ""},
-		{inUTF16(binary.LittleEndian, "\ufeffSésame\r\n"), "Sésame", ""},
-		{inUTF16(binary.BigEndian, "\ufeffSésame\r\n"), "Sésame", ""},
-		{inUTF16(binary.LittleEndian, "Sésame"), "Sésame", ""},
-		{"\n Sésame \n", "Sésame", ""},
-		{"\"Sésame\" \r\n", "Sésame", ""},
+	for _, test := range []struct{ saved, password string }{
+		{"Sésame\r\n", "Sésame"},
+		{"Sésame\n\n", "Sésame"},
+		{"\ufeffSésame\r\n", "Sésame"},
+		{inUTF16(binary.LittleEndian, "\ufeffSésame\r\n"), "Sésame"},
+		{inUTF16(binary.BigEndian, "\ufeffSésame\r\n"), "Sésame"},
 
 		// These characters belong to the password.
-		{" Sésame \n", " Sésame ", ""},
-		{"\ufeffSésame \n", "Sésame ", ""},
-		{"\ufeffSésame", "\ufeffSésame", ""},
-		{"'Sésame' \n", "'Sésame'", ""},
-		{"a\nb\n", "a\nb", ""},
-
-		{"Sésame\n# a comment\n", "Sésame", "the password has several lines"},
-		{"wrong \n", "Sésame", "WRONGPASS"},
+		{" Sésame \n", " Sésame "},
+		{"\ufeffSésame \n", "Sésame "},
+		{"'Sésame'\n", "'Sésame'"},
+		{"a\nb\n", "a\nb"},
+		{"S\xe9same\xff\n", "S\xe9same\xff"},
+		{"S\ufffdsame\n", "S\ufffdsame"},
 	} {
 		server := miniredis.RunT(t)
 		server.RequireAuth(test.password)
+		logins := watchLogins(server)
 		password, err := ReadPassword(save(t, test.saved))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := ping(t, server.Addr(), Access{Password: password, NodeTimeout: time.Minute}); (got == "") != (test.err == "") || !strings.Contains(got, test.err) {
-			t.Errorf("%q: got %q, want %q", test.saved, got, test.err)
+		if got := ping(t, server.Addr(), Access{Password: password, NodeTimeout: time.Minute}); got != "" {
+			t.Errorf("%q: got %q, want no error", test.saved, got)
 		}
+		if got, want := logins(), []string{"HELLO " + test.password}; !slices.Equal(got, want) {
+			t.Errorf("%q: got the logins %q, want %q", test.saved, got, want)
+		}
+	}
+}
+
+func TestRejectedPasswordIsSentAsItIs(t *testing.T) {
+	for password, want := range map[string]string{
+		"wrong":               "correct the user name",
+		"Sésame ":             "has spaces",
+		"\n\tSésame":          "has spaces, line breaks",
+		"Sésame\u200b":        "invisible characters",
+		`"Sésame"`:            "has quotes",
+		" 'Sésame' ":          "has quotes",
+		"“Sésame”":            "has quotes",
+		"\ufeffSésame":        "byte order mark",
+		"Sésame\n# a comment": "several lines",
+		"S\xe9same":           "not valid UTF-8",
+	} {
+		server := miniredis.RunT(t)
+		server.RequireAuth("Sésame")
+		logins := watchLogins(server)
+		got := ping(t, server.Addr(), Access{Password: password, NodeTimeout: time.Minute})
+		if !strings.Contains(got, "WRONGPASS") || !strings.Contains(got, want) || strings.Contains(got, "same") {
+			t.Errorf("%q: got %q, want WRONGPASS and %q, without the password", password, got, want)
+		}
+
+		// After any error reply to HELLO, go-redis assumes an old server or a proxy, and sends AUTH.
+		if got, want := logins(), []string{"HELLO " + password, "AUTH " + password}; !slices.Equal(got, want) {
+			t.Errorf("got the logins %q, want %q", got, want)
+		}
+	}
+}
+
+func TestRejectedSentinelPasswordInQuotes(t *testing.T) {
+	sentinel := miniredis.RunT(t)
+	sentinel.RequireAuth("Sesame")
+	got := ping(t, "redis://"+sentinel.Addr()+"?master_name=m&sentinel_password='Sesame'", Access{NodeTimeout: time.Minute})
+	if want := "the Sentinels reject the password (the password has quotes"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
