@@ -97,12 +97,12 @@ func (a Access) loadClientCertificate() (tls.Certificate, error) {
 // readPEM reads the file of a flag. It removes what encoding/pem would not accept: that package skips a block that
 // follows a byte order mark, or that is indented.
 func readPEM(flag, file string) (string, error) {
-	text, err := readFile(file)
+	text, err := readText(file)
 	if err != nil {
-		return "", fmt.Errorf("cannot read the file of %s: %w", flag, err)
+		return "", fmt.Errorf("cannot read the PEM file of %s: %w", flag, err)
 	}
 	var b strings.Builder
-	text = strings.ReplaceAll(Trim(decode(text)), "-----BEGIN ", "\n-----BEGIN ") // cat joins files that have no final newline
+	text = strings.ReplaceAll(Trim(text), "-----BEGIN ", "\n-----BEGIN ") // cat joins files that have no final newline
 	for line := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == '\r' || r == '\n' }) {
 		b.WriteString(strings.TrimFunc(line, isBlank) + "\n")
 	}

@@ -12,11 +12,11 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// ReadPassword returns the content of a password file, without the line breaks at its end. Its errors do not reveal a
+// ReadPassword returns the text of a password file, without the line breaks at its end. Its errors do not reveal a
 // password that a user has passed in place of the name.
 func ReadPassword(file string) (string, error) {
-	text, err := readFile(file)
-	return TrimLineBreaks(decode(text)), err
+	text, err := readText(file)
+	return TrimLineBreaks(text), err
 }
 
 // TrimLineBreaks removes the line breaks at the end of a password from a file or a variable. Every other character

@@ -191,6 +191,25 @@ func TestPasswordAsSaved(t *testing.T) {
 	}
 }
 
+func TestFileThatIsNotText(t *testing.T) {
+	for saved, want := range map[string]string{
+		inUTF16(binary.LittleEndian, mark):                    "UTF-16 without a byte order mark",
+		inUTF16(binary.BigEndian, mark):                       "UTF-16 without a byte order mark",
+		mark + "\x00":                                         "NUL bytes",
+		"\xff\xfe\x00\x00z\x00\x00\x00":                       "NUL bytes",        // UTF-32
+		inUTF16(binary.LittleEndian, "\ufeff"+mark) + "\n":    "not valid UTF-16", // echo has added a byte
+		inUTF16(binary.BigEndian, "\ufeff"+mark) + "\xd8\x01": "not valid UTF-16", // half of a surrogate pair
+	} {
+		file := save(t, saved)
+		_, err := ReadPassword(file)
+		for _, got := range []string{fmt.Sprint(err), describe("a:1", Access{CA: file}), describe("a:1", Access{Certificate: file})} {
+			if !strings.Contains(got, want) || strings.Contains(got, mark) {
+				t.Errorf("%q: got %q, want %q without the content", saved, got, want)
+			}
+		}
+	}
+}
+
 func TestRejectedPasswordIsSentAsItIs(t *testing.T) {
 	for password, want := range map[string]string{
 		"wrong":               "correct the user name",

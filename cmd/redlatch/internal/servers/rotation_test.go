@@ -37,6 +37,7 @@ func TestRotatedPassword(t *testing.T) {
 		{"as saved", write("\ufeffthird\r\n"), "third", true},
 		{"unknown to the server", write("fourth"), "other", false},
 		{"empty", write("\n"), "fourth", true},
+		{"not text", write("f\x00i\x00"), "fourth", true},
 		{"missing", func() error { return os.Remove(file) }, "fourth", true},
 		{"back", write("fifth"), "fifth", true},
 	} {

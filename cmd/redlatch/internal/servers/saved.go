@@ -1,7 +1,6 @@
 package servers
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 	"unicode"
-	"unicode/utf16"
+
+	xunicode "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/redlatch/redlatch/internal/display"
 )
@@ -37,25 +38,27 @@ func unquote(text string) string {
 	return text
 }
 
-// decode returns the content of a text file as UTF-8 without a byte order mark. The file can be in UTF-16, which is the
-// default of Windows PowerShell.
-func decode(text string) string {
-	var order binary.ByteOrder
+// readText returns the text of a file, without its byte order mark. A file with the mark of UTF-16, which is the default
+// of Windows PowerShell, becomes UTF-8. All other bytes remain as they are, because a password need not be valid UTF-8.
+func readText(name string) (string, error) {
+	saved, err := readFile(name)
+	if err != nil {
+		return "", err
+	}
+	text, _, err := transform.String(xunicode.BOMOverride(transform.Nop), saved)
 	switch {
-	case strings.HasPrefix(text, "\xff\xfe"), len(text) > 1 && text[0] != 0 && text[1] == 0:
-		order = binary.LittleEndian
-	case strings.HasPrefix(text, "\xfe\xff"), len(text) > 1 && text[0] == 0 && text[1] != 0:
-		order = binary.BigEndian
+	case err != nil:
+		return "", err
+	case strings.Contains(text, "\x00"):
+		return "", fmt.Errorf("%s contains NUL bytes, like a binary file or UTF-16 without a byte order mark: save it as text in UTF-8", display.Text(name))
+	case strings.Contains(text, replacement) && !strings.Contains(saved, replacement):
+		return "", fmt.Errorf("%s has the byte order mark of UTF-16, but is not valid UTF-16: save it as text in UTF-8", display.Text(name))
 	}
-	if order != nil {
-		var units []uint16
-		for rest := []byte(text); len(rest) > 1; rest = rest[2:] {
-			units = append(units, order.Uint16(rest))
-		}
-		text = string(utf16.Decode(units))
-	}
-	return strings.TrimPrefix(text, string(byteOrderMark))
+	return text, nil
 }
+
+// replacement is what the decoder writes in place of invalid UTF-16, for which it returns no error.
+const replacement = string(unicode.ReplacementChar)
 
 // maxFileSize is many times the size of the certificate authorities of a system.
 const maxFileSize = 16 << 20
