@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/redlatch/redlatch/internal/display"
 )
 
@@ -22,6 +24,9 @@ type address struct {
 	url   url.URL    // without parameters; the scheme is redis, rediss or unix
 	query url.Values // known parameters with valid values
 	bare  bool       // the entry is host:port, and leaves open whether the server uses TLS
+
+	pathDB  int            // the database in the path, or 0
+	options *redis.Options // what go-redis has read from query
 }
 
 // schemes maps each accepted scheme to a scheme of go-redis.
@@ -99,6 +104,9 @@ func parseList(list string) ([]address, error) {
 		if a.query, err = parseQuery(a.url.RawQuery, &afterPassword); err != nil {
 			return nil, invalid(i, err)
 		}
+		if a.options, err = parseOptions("", a.query); err != nil { // parseQuery has checked each parameter alone
+			return nil, invalid(i, errors.New("go-redis rejects this combination of parameters: remove some of them"))
+		}
 		a.url.RawQuery = ""
 		if err := a.checkParameters(); err != nil {
 			return nil, invalid(i, err)
@@ -136,22 +144,27 @@ func parseAddress(entry string) (address, error) {
 	if _, host, hasUser := strings.Cut(rest, "@"); err != nil || hasUser && (u.User == nil || strings.ContainsAny(host, "@#")) {
 		return address{}, errEncoding
 	}
-	switch _, dbErr := database(u.Path); {
+	a := address{url: *u, bare: scheme == "tcp"}
+	switch {
 	case passwordSetting.MatchString(u.Host + u.Path):
 		return address{}, errors.New("parameters begin with a question mark, as in redis://host?db=1&password=PASSWORD")
 	case u.Scheme == "unix" && strings.TrimSpace(u.Path) == "":
 		return address{}, errors.New("missing path of the socket: use unix:///path")
 	case u.Scheme == "unix":
+		return a, nil
 	case u.Hostname() == "":
 		return address{}, errors.New("missing host: add the host to the URL, or set the variable that should contain it")
 	case !isHost(u.Hostname()):
 		return address{}, errors.New("invalid host: use a name or an IP address, with an IPv6 address in brackets")
 	case u.Port() != "" && !isPort(u.Port()):
 		return address{}, errors.New("invalid port: use a number from 1 to 65535")
-	case dbErr != nil:
+	}
+	inPath, err := parseOptions(u.Path, nil)
+	if err != nil {
 		return address{}, errors.New("invalid database: use a number, as in redis://host/1")
 	}
-	return address{url: *u, bare: scheme == "tcp"}, nil
+	a.pathDB = inPath.DB
+	return a, nil
 }
 
 // unknownScheme returns the error for a scheme that redlatch does not accept. Other clients have schemes such as
@@ -187,14 +200,6 @@ func checkBare(entry string) error {
 		return errors.New("use host:port, with an IPv6 address in brackets, such as [::1]:6379")
 	}
 	return errHostPort
-}
-
-// database returns the database in the path of a URL.
-func database(path string) (int, error) {
-	if path = strings.Trim(path, "/"); path == "" {
-		return 0, nil
-	}
-	return strconv.Atoi(path)
 }
 
 func isHostPort(text string) bool {

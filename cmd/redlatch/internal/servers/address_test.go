@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // describe opens a list, or two lists separated by " => ". It returns the settings of the servers, followed by the
@@ -124,7 +125,6 @@ func TestNoSettingIsDropped(t *testing.T) {
 		"unix://run/s":                                    "/s; warning: /s: the text between unix:// and the next slash is ignored...",
 		"redis://u@a:1":                                   "a:1; warning: a:1: the user in the URL is ignored without a password...",
 		"redis://a:1#db=1":                                "a:1; warning: a:1: the text after # is ignored...",
-		"redis://a:1/-1":                                  "a:1; warning: a:1: the negative database is ignored...",
 		"redis://a:1/1?db=2":                              "a:1/2; warning: a:1/2: the database in the path is ignored...",
 		"redis://a:1?db=1&db=2":                           "a:1/2; warning: a:1/2: db has different values...",
 		"redis://a:1?master_name=m&master_name=n":         "m; warning: m: master_name has different values...",
@@ -143,6 +143,38 @@ func TestNoSettingIsDropped(t *testing.T) {
 		"redis://u@a:1,redis://:q@b:1": "a:1 u:p; b:1 :q",
 		"redis://:q@b:1":               "b:1 :q; warning: the password of --password-file or REDLATCH_PASSWORD is ignored...",
 	})
+}
+
+func TestParametersOfGoRedis(t *testing.T) {
+	const invalid = "error: invalid server: "
+	wantDescriptions(t, Access{}, map[string]string{
+		"redis://a:1?cluster=yes&idle_timeout=1&max_conn_age=1m&db=0": "cluster a:1",
+		"redis://u:p@s:1/2?master_name=m&read_timeout=-1":             "m/2 u:p",
+		"redis://a:1/2?db=0":                "a:1; warning: a:1: the database in the path is ignored...",
+		"redis://a:1?max_retries=-1":        "a:1; warning: a:1: max_retries is ignored...",
+		"redis://a:1?read_buffer_size=4096": "a:1; warning: a:1: read_buffer_size is ignored...",
+
+		"redis://a:1/-1":                               invalid + "invalid database: use a number...",
+		"redis://a:1?db=-1":                            invalid + "invalid db number: use a whole number that is not negative",
+		"redis://a:1?db=x&db=1":                        invalid + "invalid db number...",
+		"redis://a:1?pool_fifo=maybe":                  invalid + "invalid pool_fifo value: use true or false",
+		"redis://a:1?password=p&read_timeout=rest":     invalid + "invalid read_timeout duration: use 2 or 500ms",
+		"redis://a:1?password=p&rest=1":                invalid + "unknown parameter after a password...",
+		"redis://a:1?client_name=n?password=p":         invalid + "invalid client_name value: separate parameters by &",
+		"redis://a:1?master_name=m&replica_only=true":  invalid + "unknown parameter replica_only...",
+		"redis://a:1?cluster=true&route_randomly=true": invalid + "unknown parameter route_randomly...",
+	})
+}
+
+func TestTimeoutsBesideASynonym(t *testing.T) {
+	c, err := New("redis://a:1?read_timeout=3&conn_max_idle_time=1&idle_timeout=2", Access{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if o := c.Servers[0].options; o.ReadTimeout != 3*time.Second || o.ConnMaxIdleTime != time.Second {
+		t.Errorf("got %v and %v, want 3s and 1s", o.ReadTimeout, o.ConnMaxIdleTime)
+	}
 }
 
 func TestSameServer(t *testing.T) {

@@ -3,53 +3,45 @@ package servers
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
+
+	"github.com/redis/go-redis/v9"
 )
 
 // A kind describes the values of a parameter in a URL.
 type kind struct {
-	noun, example string
-	accepts       func(string) bool
+	remedy  string // for a value that is not accepted
+	accepts func(string) bool
 }
 
 var (
-	textKind     = kind{accepts: func(string) bool { return true }}
-	nameKind     = kind{"value", "separate parameters by &", func(v string) bool { return !passwordSetting.MatchString(v) }}
-	hostKind     = kind{"value", "use the name of a host", isHost}
-	numberKind   = kind{"number", "use a whole number", isNumber}
-	durationKind = kind{"duration", "use 2 or 500ms", func(v string) bool { _, err := time.ParseDuration(v); return err == nil || isNumber(v) }}
-	switchKind   = kind{"value", "use true or false", func(v string) bool { _, known := switches[strings.ToLower(v)]; return known }}
+	textKind   = kind{accepts: func(string) bool { return true }}
+	nameKind   = kind{"separate parameters by &", func(v string) bool { return !passwordSetting.MatchString(v) }}
+	hostKind   = kind{"use the name of a host", isHost}
+	switchKind = kind{"use true or false", func(v string) bool { _, known := switches[strings.ToLower(v)]; return known }}
 )
 
 var switches = map[string]bool{
 	"true": true, "t": true, "1": true, "yes": true, "on": true, "false": false, "f": false, "0": false, "no": false, "off": false,
 }
 
-func isNumber(text string) bool {
-	_, err := strconv.Atoi(text)
-	return err == nil
-}
-
-// parameters contains the parameters that a URL can have. A [reading] applies them, or warns about them.
-var parameters = map[string]kind{
-	"db": numberKind, "username": textKind, "password": textKind, "protocol": numberKind, "client_name": nameKind,
-	"master_name": nameKind, "cluster": switchKind, "addr": textKind, "sentinel_username": textKind, "sentinel_password": textKind,
+// additions contains the parameters that redlatch reads itself. [redis.ParseURL] reads all others. It knows skip_verify
+// only with rediss://, whereas tls=true and the flags turn TLS on too.
+//
+// The parsers of go-redis for Sentinels and Clusters would give a URL another meaning. The first sends user:password@ to
+// the Sentinels, the second rejects db, and both accept parameters that route commands to replicas.
+var additions = map[string]kind{
+	"username": textKind, "password": textKind, "sentinel_username": textKind, "sentinel_password": textKind,
+	"master_name": nameKind, "cluster": switchKind, "addr": textKind,
 	"tls": switchKind, "tls_server_name": hostKind, "skip_verify": switchKind,
-
-	"dial_timeout": durationKind, "read_timeout": durationKind, "write_timeout": durationKind, "pool_timeout": durationKind,
-	"conn_max_idle_time": durationKind, "idle_timeout": durationKind,
-	"conn_max_lifetime": durationKind, "max_conn_age": durationKind, "conn_max_lifetime_jitter": durationKind,
-
-	"max_retries": numberKind, "min_retry_backoff": durationKind, "max_retry_backoff": durationKind,
-	"pool_fifo": switchKind, "pool_size": numberKind, "min_idle_conns": numberKind, "max_idle_conns": numberKind,
-	"max_active_conns": numberKind, "max_concurrent_dials": numberKind,
-	"pipeline_pool_size": numberKind, "pipeline_read_buffer_size": numberKind, "pipeline_write_buffer_size": numberKind,
 }
+
+// synonyms maps parameters to their other names. Go-redis rejects a URL that has both, and redlatch only warns.
+var synonyms = map[string]string{"conn_max_idle_time": "idle_timeout", "conn_max_lifetime": "max_conn_age"}
 
 var passwordParameters = []string{"password", "sentinel_password"}
 
@@ -66,21 +58,70 @@ func parseQuery(raw string, afterPassword *bool) (url.Values, error) {
 		}
 		for name := range parsed { // at most one
 			value := parsed.Get(name)
-			switch k, known := parameters[name]; {
-			case !known && *afterPassword:
-				return nil, errors.New("unknown parameter after a password: remove the parameter, or write %26 for & in the password")
-			case !known && parameterName.MatchString(name) && strings.Trim(value, "=") != "":
-				return nil, fmt.Errorf("unknown parameter %s: see https://github.com/redlatch/redlatch/blob/main/docs/connecting.md", name)
-			case !known:
-				return nil, errors.New("unknown parameter: use name=value, as in redis://host?db=1")
-			case value != "" && !k.accepts(value):
-				return nil, fmt.Errorf("invalid %s %s: %s", name, k.noun, k.example)
+			if err := checkParameter(name, value, *afterPassword); err != nil {
+				return nil, err
 			}
 			query.Add(name, value)
 			*afterPassword = *afterPassword || slices.Contains(passwordParameters, name)
 		}
 	}
 	return query, nil
+}
+
+// checkParameter returns an error if a parameter is unknown or has an invalid value. The error never contains the value.
+// If afterPassword is true, it does not contain an unknown name.
+func checkParameter(name, value string, afterPassword bool) error {
+	if _, err := parseOptions("", url.Values{name: {""}}); err != nil { // each known parameter may be empty
+		return unknownParameter(name, value, afterPassword)
+	}
+	if _, err := parseOptions("", url.Values{name: {value}}); err != nil {
+		return rejectedValue(name, err)
+	}
+	k, added := additions[name]
+	if !added {
+		k = nameKind // go-redis accepts any text as client_name, even a misplaced password
+	}
+	if value != "" && !k.accepts(value) {
+		return fmt.Errorf("invalid %s value: %s", name, k.remedy)
+	}
+	return nil
+}
+
+// parseOptions lets go-redis read the database in a path, and all parameters but the [additions]. Its errors repeat their
+// input, which can be a part of a password, so they must not reach the user.
+func parseOptions(path string, query url.Values) (*redis.Options, error) {
+	query = maps.Clone(query)
+	for name := range additions {
+		query.Del(name)
+	}
+	for name, synonym := range synonyms {
+		if query.Has(name) {
+			query.Del(synonym)
+		}
+	}
+	u := url.URL{Scheme: "redis", Host: "host", Path: path, RawQuery: query.Encode()}
+	return redis.ParseURL(u.String())
+}
+
+func unknownParameter(name, value string, afterPassword bool) error {
+	switch {
+	case afterPassword:
+		return errors.New("unknown parameter after a password: remove the parameter, or write %26 for & in the password")
+	case parameterName.MatchString(name) && strings.Trim(value, "=") != "":
+		return fmt.Errorf("unknown parameter %s: see https://github.com/redlatch/redlatch/blob/main/docs/connecting.md", name)
+	}
+	return errors.New("unknown parameter: use name=value, as in redis://host?db=1")
+}
+
+// rejectedValue replaces the error of go-redis for a known parameter by an error that does not contain the value.
+func rejectedValue(name string, err error) error {
+	switch text := err.Error(); {
+	case strings.Contains(text, name+" duration"):
+		return fmt.Errorf("invalid %s duration: use 2 or 500ms", name)
+	case strings.Contains(text, name+" boolean"):
+		return fmt.Errorf("invalid %s value: use true or false", name)
+	}
+	return fmt.Errorf("invalid %s number: use a whole number that is not negative", name)
 }
 
 // value returns the value of a parameter. Of several values, go-redis uses the last one, and redlatch uses the first

@@ -26,6 +26,7 @@ var placesOfPasswords = []string{
 	"redis://s?master_name=m&sentinel_password=PW", "redis://u:PW@s?sentinel_password=PW&master_name=m&addr=t:1",
 	"a:1,password=PW,ssl=False", "a:1;password=PW", "a:1?password=PW", "a:1 -a PW", "redis://a:1,password=PW", "redis://a/0&password=PW",
 	"unix:///s;password=PW", "redis://s?master_name=m?password=PW", "redis://a#password=PW", "redis://a?read_timeout=1,password=PW",
+	"redis://a?read_timeout=1?password=PW", "redis://a?pool_fifo=1?password=PW", "redis://a?identity_suffix=s?password=PW",
 }
 
 // mark occurs in each part of a password, wherever the password is split.

@@ -5,9 +5,7 @@ import (
 	"errors"
 	"maps"
 	"net"
-	"net/url"
 	"slices"
-	"strconv"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -44,7 +42,7 @@ func (r *reading) location(o *redis.UniversalOptions) {
 		}
 	} else {
 		o.Addrs = []string{net.JoinHostPort(r.url.Hostname(), cmp.Or(r.url.Port(), "6379"))}
-		o.DB, _ = database(r.url.Path)
+		o.DB = r.pathDB
 	}
 	if o.MasterName = r.take("master_name"); o.MasterName != "" && r.isOn("cluster") {
 		r.ignore("cluster", "with master_name")
@@ -58,17 +56,13 @@ func (r *reading) location(o *redis.UniversalOptions) {
 			r.warn("an addr is ignored, because it is not host:port")
 		}
 	}
-	if db, err := strconv.Atoi(r.take("db")); err == nil {
-		if o.DB != 0 && o.DB != db {
+	if r.take("db") != "" {
+		if o.DB != 0 && o.DB != r.options.DB {
 			r.warn("the database in the path is ignored, because the URL has the parameter db")
 		}
-		o.DB = db
+		o.DB = r.options.DB
 	}
-	switch {
-	case o.DB < 0:
-		r.warn("the negative database is ignored, so redlatch uses the database 0")
-		o.DB = 0
-	case o.DB > 0 && o.IsClusterMode:
+	if o.DB != 0 && o.IsClusterMode {
 		r.warn("the database is ignored, because redlatch uses the database 0 of a Redis Cluster")
 		o.DB = 0
 	}
@@ -97,25 +91,20 @@ func (r *reading) credentials(o *redis.UniversalOptions, access Access) {
 	o.SentinelUsername = r.take("sentinel_username")
 }
 
-// timeouts reads the durations, which have the same meaning as in go-redis.
+// timeouts applies the durations that go-redis has read.
 func (r *reading) timeouts(o *redis.UniversalOptions) {
-	for name, older := range map[string]string{"conn_max_idle_time": "idle_timeout", "conn_max_lifetime": "max_conn_age"} {
+	for name, synonym := range synonyms {
 		if r.query.Has(name) {
-			r.ignore(older, "with "+name)
+			r.ignore(synonym, "with "+name)
 		}
 	}
-	query := url.Values{}
 	for _, name := range []string{
 		"dial_timeout", "read_timeout", "write_timeout", "pool_timeout",
 		"conn_max_idle_time", "idle_timeout", "conn_max_lifetime", "max_conn_age", "conn_max_lifetime_jitter",
 	} {
-		if r.query.Has(name) {
-			query.Set(name, r.take(name))
-		}
+		r.take(name)
 	}
-	if parsed, err := redis.ParseURL("redis://?" + query.Encode()); err == nil { // parseQuery has checked the values
-		limitTimeouts(o, parsed)
-	}
+	limitTimeouts(o, r.options)
 	if o.ConnMaxLifetime == 0 {
 		r.ignore("conn_max_lifetime_jitter", "without conn_max_lifetime")
 	}
@@ -123,7 +112,8 @@ func (r *reading) timeouts(o *redis.UniversalOptions) {
 
 // protocol reads the version of RESP.
 func (r *reading) protocol(o *redis.UniversalOptions) {
-	if version, _ := strconv.Atoi(r.take("protocol")); version == 2 || version == 3 {
+	if version := r.options.Protocol; version == 2 || version == 3 {
+		r.take("protocol")
 		o.Protocol = version
 	} else {
 		r.ignore("protocol", "unless it is 2 or 3")
