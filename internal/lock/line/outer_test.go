@@ -2,8 +2,9 @@ package line
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 )
 
 func lockOf(owner goroutine, valid time.Duration) *outerLock {
@@ -14,7 +15,7 @@ func lockOf(owner goroutine, valid time.Duration) *outerLock {
 }
 
 func TestGoroutinesThatLetLocksExpireDoNotPileUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const valid = 100 // the number of locks that are valid at a time
 		var o outerLocks
 		for i := range 100 * valid {

@@ -3,12 +3,13 @@ package line
 import (
 	"strconv"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 )
 
 func TestOldOverloadsAreForgotten(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var all overloads
 		for i := range 10000 {
 			s := Span{since: time.Now(), deadline: time.Now().Add(100 * time.Millisecond)}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool/memory"
@@ -250,7 +251,7 @@ func TestPanicWhileWaiting(t *testing.T) {
 // If a goroutine sets its key on some nodes but must then queue behind another goroutine, it releases those keys, even
 // on nodes that have not answered yet. Otherwise, the keys would block the goroutine at the front of the queue.
 func TestQueuedGoroutineReleasesItsVotes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := &locktest.World{T: t, Nodes: []*memory.Node{memory.New(), memory.New()}}
 		var asked atomic.Int32
 		w.Locker = redlatch.New(locktest.PoolFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {

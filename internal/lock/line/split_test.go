@@ -7,10 +7,10 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
@@ -287,7 +287,7 @@ func contendOnDistantNodes(t *testing.T, nodes, clients, rounds int, least time.
 
 // contendAfter is like contendOnDistantNodes, but first calls prepare with the pools of each client.
 func contendAfter(t *testing.T, prepare func(*testing.T, []pool.Pool), nodes, clients, rounds int, least time.Duration, seed uint64) (took time.Duration, asked int) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var all []*memory.Node
 		for range nodes {
 			all = append(all, memory.New())

@@ -2,15 +2,15 @@ package line
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/round"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 )
 
 // No timer is late in virtual time, so the test reports the delays itself.
 func TestOnlyAStarvedProcessStopsListening(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := New(new(round.Nodes), []*Shared{new(Shared)}, nil)
 		w := l.newCall(nil).newWaiter(&waitRules{Name: "n"})
 		q := w.newQueued()
@@ -33,7 +33,7 @@ func TestOnlyAStarvedProcessStopsListening(t *testing.T) {
 }
 
 func TestProcessThatStaysStarvedKeepsPolling(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := New(new(round.Nodes), []*Shared{new(Shared)}, nil)
 		for i := range 10 {
 			l.recordWakeUp(230 * time.Millisecond)

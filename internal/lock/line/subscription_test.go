@@ -13,6 +13,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/driver/keepopen"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
@@ -100,7 +101,7 @@ func (l *listener) takeSent() []protocol.Request {
 
 // runListeners runs f with a Locker that uses n listeners.
 func runListeners(t *testing.T, n int, f func(w *locktest.World, listeners []*listener)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := &locktest.World{T: t}
 		var listeners []*listener
 		var pools []pool.Pool

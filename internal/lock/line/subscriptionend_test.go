@@ -5,10 +5,10 @@ import (
 	"errors"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
@@ -47,7 +47,7 @@ func TestWaitingInMemoryLeavesNoGoroutine(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for _, pools := range [][]pool.Pool{{newPool()}, {newPool(), newPool(), newPool()}} {
 				for range 3 { // later bubbles use the same nodes
-					synctest.Test(t, func(t *testing.T) { contendOnce(t, pools...) })
+					bubble.Test(t, func(t *testing.T) { contendOnce(t, pools...) })
 				}
 			}
 		})
@@ -60,7 +60,7 @@ func TestIdleSubscriptionEndsWithItsClient(t *testing.T) {
 		"the connection breaks": func(l *listener) { l.endAll(pool.ErrClientClosed) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				l := &listener{Node: memory.New()}
 				contendOnce(t, l)
 				l.want(t, 1, 1)
@@ -74,7 +74,7 @@ func TestIdleSubscriptionEndsWithItsClient(t *testing.T) {
 
 // No goroutine waits for the next attempt, but the following calls still respect its time.
 func TestRefusedSubscriptionIsNotRetriedForEachWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := &listener{Node: memory.New(), err: errNoChannels}
 		for range 10 {
 			contendOnce(t, l)

@@ -2,12 +2,12 @@ package line
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/lock/tasks"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool/memory"
 	"github.com/redlatch/redlatch/quorum"
@@ -150,7 +150,7 @@ func TestViewOfAnswers(t *testing.T) {
 }
 
 func TestAskWithinKeepsEarlierTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var v view
 		for _, test := range []struct{ after, want time.Duration }{{20, 20}, {30, 20}, {10, 10}} {
 			v.askWithin(test.after)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -51,7 +52,7 @@ func TestShortReleasesExpireAmongLongOnes(t *testing.T) {
 		"refusing": func(f *protocoltest.Faulty) { f.Refuse(errors.New("loading")) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				a, b, c := memory.New(), memory.New(), memory.New()
 				third := protocoltest.Wrap(c)
 				long, short := redlatch.New(a, b, third), redlatch.New(a, b, third)
@@ -76,7 +77,7 @@ func TestShortReleasesExpireAmongLongOnes(t *testing.T) {
 
 // However often a program repeats a failed Unlock, the recovered server receives one release.
 func TestRepeatedUnlockLeavesOneRelease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		server := memory.New()
 		faulty := protocoltest.Wrap(server)
 		locker := redlatch.New(faulty)

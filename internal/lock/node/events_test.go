@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
@@ -326,7 +327,7 @@ func TestNodeEventPrecedesItsConsequence(t *testing.T) {
 // A node that refuses one operation still counts as failing when it serves a different one. A node that was
 // unresponsive, or temporarily refused every operation, recovers as soon as it serves any operation.
 func TestNodeThatRefusesOneOperationHasNotRecovered(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var recorder locktest.Recorder
 		var failure error
 		node := memory.New()
@@ -364,7 +365,7 @@ func TestNodeThatRefusesOneOperationHasNotRecovered(t *testing.T) {
 
 // A node that cannot issue a fencing token counts as failing, even if it serves other operations.
 func TestNodeWithoutFencingTokensHasNotRecovered(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var recorder locktest.Recorder
 		node := memory.New()
 		locker := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {

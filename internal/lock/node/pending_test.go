@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
@@ -205,7 +206,7 @@ func TestUnlockIsRetriedInTheBackground(t *testing.T) {
 // If a busy server refuses a release, the release is retried.
 func TestRefusedReleaseIsRetried(t *testing.T) {
 	for _, n := range []int{1, 3} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			var busy atomic.Bool
 			var nodes []*memory.Node
 			var pools []pool.Pool
@@ -311,7 +312,7 @@ func TestSilentOnlyNodeReceivesTheRelease(t *testing.T) {
 
 // The server dies before it answers an acquire. The client then needs more than the node timeout to report a refusal.
 func TestReleaseOnADeadServerEndsWithTheExpiry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const dialling = 100 * time.Millisecond
 		l := redlatch.New(locktest.BoundedFunc(func(_ context.Context, req protocol.Request) (protocol.Answer, error) {
 			if req.Op == protocol.Acquire {

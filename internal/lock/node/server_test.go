@@ -11,6 +11,7 @@ import (
 	"weak"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
@@ -134,7 +135,7 @@ func TestNewLockerRetriesARefusalOfAServerThatHasWorked(t *testing.T) {
 
 func TestClientIsCollectedAfterAnOutage(t *testing.T) {
 	var client weak.Pointer[protocoltest.Faulty]
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		faulty := protocoltest.Wrap(memory.New())
 		client = weak.Make(faulty)
 		faulty.Hang()

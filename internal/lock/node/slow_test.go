@@ -11,6 +11,7 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/tasks"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 )
@@ -119,7 +120,7 @@ func TestLimitsOfSlowAndUnresponsiveNodes(t *testing.T) {
 		{1, timeout + time.Second, node.Unresponsive},
 		{1, timeout + time.Second + 1, node.Answering},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			ended := make(chan struct{})
 			defer close(ended)
 			hung := locktest.PoolFunc(func(context.Context, protocol.Request) (protocol.Answer, error) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/private"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
@@ -18,7 +19,7 @@ import (
 
 // Even if a driver reports at once that a node does not answer, the calls do not cause a probe each.
 func TestProbesAreSpaced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var asked atomic.Int64
 		unanswered := locktest.PoolFunc(func(context.Context, protocol.Request) (protocol.Answer, error) {
 			asked.Add(1)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
@@ -80,7 +81,7 @@ func TestNothingSentNothingReleased(t *testing.T) {
 // error after the server behind it ran the command.
 func TestRefusedAcquireIsReleasedOnce(t *testing.T) {
 	for _, n := range []int{1, 3} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			var releases atomic.Int64
 			var pools []pool.Pool
 			for range n {
@@ -142,7 +143,7 @@ func TestUnlockWaitsForNodesOfSimilarSpeed(t *testing.T) {
 // still succeeds, unless the lock had expired.
 func TestReleaseSentTwice(t *testing.T) {
 	for _, n := range []int{1, 3} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			var pools []pool.Pool
 			for range n {
 				node := memory.New()

@@ -2,18 +2,18 @@ package round
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/quorum"
 )
 
 // On a busy machine, the time for the remaining nodes can be over before the caller reads their answers.
 func TestAnswersThatHaveArrivedCountAfterTheDeadline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ns := &Nodes{All: make([]*node.Node, 3), Rule: quorum.Majority(0b111)}
 		r := ns.newRound(t.Context(), nil, request.Spec{Request: protocol.Request{Op: protocol.Release}, Limits: request.HardLimit(time.Second)})
 		tally := ns.newTally(&r.q.Request)

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/traits"
@@ -67,7 +67,7 @@ func TestManyLocksOnFewConnections(t *testing.T) {
 		{"unknown limit", 60, 0, 0, 40, true}, // renewals compete for the connections in a random order, so a few can fail
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				var events locktest.Recorder
 				locker := redlatch.New(&narrowPool{memory.New(), make(chan struct{}, 2), test.reported}).With(redlatch.WithHooks(events.Hook))
 				var all []*redlatch.Held

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
@@ -99,7 +100,7 @@ func TestKeyThatNeverExpiresIsNamed(t *testing.T) {
 			"polling with a limit": {[]redlatch.Option{polling, redlatch.WithMaxWait(time.Second)}, false},
 		} {
 			t.Run(fmt.Sprint(name, nodes.ttls), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
+				bubble.Test(t, func(t *testing.T) {
 					waiting, err := waitForCart(cartLocker(nodes.ttls...), call.options...)
 					wantCartTaken(t, err, "never expires", nodes.named)
 					if call.queues {
@@ -114,7 +115,7 @@ func TestKeyThatNeverExpiresIsNamed(t *testing.T) {
 var errHash = &pool.ServerError{Message: "WRONGTYPE Operation against a key holding the wrong kind of value"}
 
 func TestKeyOfAnotherTypeIsNamed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := redlatch.New(cartNode{Node: memory.New(), err: errHash})
 		waiting, err := waitForCart(l)
 		wantCartTaken(t, errors.Join(waiting...), "other data", true)
@@ -177,7 +178,7 @@ func (n *brieflyTakenNode) Ask(ctx context.Context, req protocol.Request) (proto
 // The Waiting event waits for the answer to the second request. It also comes if that request wins, or is never sent.
 func TestShortestWaitIsReported(t *testing.T) {
 	for _, end := range []redlatch.EventKind{redlatch.Acquired, redlatch.AcquireFailed} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			defer time.Sleep(time.Hour) // lets the subscription end
 			node := &brieflyTakenNode{Node: memory.New()}
 			l := redlatch.New(node)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
@@ -401,7 +402,7 @@ func TestLogLines(t *testing.T) {
 // Events that can recur on every call are logged at most once every 10 seconds. Each log line contains the number of
 // events that were skipped since the previous line.
 func TestLogLimitsRepeatedLines(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		level := new(slog.LevelVar)
 		level.Set(slog.LevelWarn)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
@@ -144,7 +145,7 @@ func TestRenewalsOfAMutexCarryOnlyCopiedValues(t *testing.T) {
 // The test of a program need not unlock. Package synctest panics if a goroutine is left.
 func TestForgottenMutexLeavesNoGoroutineInABubble(t *testing.T) {
 	for _, nodes := range [][]pool.Pool{{memory.New()}, {memory.New(), memory.New(), memory.New()}} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			m := redlatch.New(nodes...).NewMutex(locktest.Name)
 			if err := m.Lock(t.Context()); err != nil {
 				t.Fatal(err)

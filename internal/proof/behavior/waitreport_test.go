@@ -3,10 +3,10 @@ package behavior_test
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -14,7 +14,7 @@ import (
 // If the second request of a call wins, the call already has its keys during the Waiting event.
 func TestPanicAfterShortestWaitLeavesNoKey(t *testing.T) {
 	for _, count := range []int{1, 3} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			defer time.Sleep(time.Hour) // lets the subscriptions end
 			var servers, nodes []pool.Pool
 			for range count {

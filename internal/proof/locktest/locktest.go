@@ -13,6 +13,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/driver/keepopen"
+	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
@@ -68,7 +69,7 @@ func RunEach(t *testing.T, sizes []int, f func(w *World)) {
 
 func run(t *testing.T, n int, wrap func(pool.Pool) *protocoltest.Faulty, f func(w *World)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := &World{T: t}
 		for range n {
 			node := memory.New()
@@ -76,12 +77,15 @@ func run(t *testing.T, n int, wrap func(pool.Pool) *protocoltest.Faulty, f func(
 		}
 		w.Locker = redlatch.New(w.Pools(w.All()...)...).With(Unrenewed)
 		f(w)
+		if t.Failed() {
+			return // bubble.Test abandons the remaining goroutines
+		}
 		for _, faulty := range w.Faulty {
 			faulty.LoseReplies(0)
 			faulty.Delay(0, 0)
 			faulty.Resume()
 		}
-		time.Sleep(2 * time.Hour) // if a goroutine is still running after that, synctest panics
+		time.Sleep(2 * time.Hour) // if a goroutine is still running after that, the test fails
 	})
 }
 
