@@ -69,22 +69,23 @@ func (j *judge) checkGuardsWatched() {
 	watched := false
 	for _, t := range j.tries {
 		c := t.mutex.client
-		// A Locker begins to watch when a node has replied to an acquire. Only a direct request still reads its reply
-		// after the context has ended.
-		last := t.ended
-		if !t.mutex.direct() {
-			last = min(last, t.deadline)
-		}
-		replied := slices.ContainsFunc(t.answers, func(a answer) bool {
-			return a.op == protocol.Acquire && (a.yes || a.no || a.quarantined) && a.at <= last && a.at-a.asked < w.s.nodeTimeout(c.id)
-		})
-		watched = watched || replied && c.spec.guard > 0 && !c.killed && !t.mutex.isClosed() && !w.s.hasShortTimeout(c.id)
+		watched = watched || t.repliedInTime() && c.spec.guard > 0 && !c.killed && !t.mutex.isClosed() && !w.s.hasShortTimeout(c.id)
 	}
 	for i, s := range w.servers {
 		if w.s.fullLinks && watched && s.incarnation.guardedSince == never {
 			j.report(ruleGuard, "no client has started the waiting time on node %d, so the next call would be refused", i)
 		}
 	}
+}
+
+// repliedInTime reports whether a node has replied to an acquire of t, so that the Locker must begin to watch the restart
+// guard. A reply after the call's deadline does not count: even a direct request waits for that reply only to clean up.
+func (t *try) repliedInTime() bool {
+	c := t.mutex.client
+	last := min(t.ended, t.deadline)
+	return slices.ContainsFunc(t.answers, func(a answer) bool {
+		return a.op == protocol.Acquire && (a.yes || a.no || a.quarantined) && a.at <= last && a.at-a.asked < c.world.s.nodeTimeout(c.id)
+	})
 }
 
 // stopWatching closes the client's Locker if it may be watching the restart guard. All other Lockers stay open, because

@@ -60,6 +60,30 @@ func TestGuardedCallWithoutReply(t *testing.T) {
 	checkSeed(t, 555000007351, "0-15,22,24-26")
 }
 
+// The deadline of a guarded call on one node decides whether the node's reply obliges the Locker to watch the restart guard.
+func TestReplyCountsUntilTheDeadline(t *testing.T) {
+	const value = "2.0.0#1" // of the only guarded call
+	var attempt *try
+	for v, candidate := range play(t, generate(1096282300854), nil).world.judge.tries {
+		if legible(v) == value {
+			attempt = candidate
+		}
+	}
+	if attempt == nil || !attempt.mutex.direct() || len(attempt.answers) == 0 || attempt.answers[0].at <= attempt.deadline {
+		t.Fatalf("got no direct try %s with a reply after its deadline: choose another seed", value)
+	}
+	reply := attempt.answers[0].at
+	for _, test := range []struct {
+		deadline time.Duration
+		want     bool
+	}{{reply - 1, false}, {reply, true}, {reply + 1, true}, {never, true}} {
+		attempt.deadline = test.deadline
+		if got := attempt.repliedInTime(); got != test.want {
+			t.Errorf("with a deadline at %v, the reply at %v counts: got %v, want %v", test.deadline, reply, got, test.want)
+		}
+	}
+}
+
 // While a client raises its fencing token, a third node grants the lock after two thirds of the validity. The try no
 // longer counts that grant, so it may wait for the confirmation of the second node.
 func TestGrantAfterTwoThirdsOfTheValidity(t *testing.T) {

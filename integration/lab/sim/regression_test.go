@@ -114,3 +114,6 @@ func TestSlowClockInALongRetention(t *testing.T) {
 
 // A try that repeats its acquire during a split vote stays in its round, so the earlier votes still count.
 func TestRepeatedAcquireKeepsItsRound(t *testing.T) { checkSeed(t, 5004, "") }
+
+// The only node grants a guarded lock after the call's deadline, so the Locker need not watch the restart guard.
+func TestGuardedReplyAfterTheDeadline(t *testing.T) { checkSeed(t, 1096282300854, "") }

@@ -28,6 +28,10 @@ var failoverMutants = []mutant{
 		[]edit{{"internal/protocol/reply.go", "return Answer{}, refusal\n", "return Answer{State: Yes, Guarded: true}, nil\n"}}, 2000,
 	},
 	{
+		"guard never watched", "a Locker does not watch the restart guard after a node has replied",
+		[]edit{{"internal/lock/lease/lease.go", "k.Observer.Guarded(ctx)", ""}}, 2000,
+	},
+	{
 		"guard watched after Close", "a closed Locker still asks the restart guard",
 		[]edit{{"locker.go", "\tl.guards.Close()\n", ""}}, 2000,
 	},
