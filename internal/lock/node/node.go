@@ -67,15 +67,15 @@ func (n *Node) send(ctx context.Context, q *request.Spec, caller Caller, look st
 	req.Spec = *q // in the literal, q would be copied twice
 	n.address(&req.Spec)
 	req.SetLook(look)
-	a, err := n.trackSilence(ctx, &req)
+	a, err := n.sendAndWait(ctx, &req)
 	n.recordFeatures(&req, &a, err)
 	return a, err
 }
 
-// trackSilence sends req, and counts the server as silent until it answers. It waits as long as req allows. Like
+// sendAndWait sends req, and counts the server as silent until it answers. It waits as long as req allows. Like
 // [pool.Pool.Ask], it can block for longer if the pool is not bounded, so that later commands do not overtake a request that
 // has failed. It modifies req.
-func (n *Node) trackSilence(ctx context.Context, req *nodeRequest) (protocol.Answer, error) {
+func (n *Node) sendAndWait(ctx context.Context, req *nodeRequest) (protocol.Answer, error) {
 	start, timeout := time.Now(), req.Limits.Timeout
 	sent, underWay, err := n.waitToSend(ctx, req, start)
 	if err != nil {

@@ -56,7 +56,7 @@ type Caller interface {
 // SendVia is like [Node.Send] for a request that only reads. The pool via serves q and its probes in place of the node's own
 // pool, and must use the same client.
 func (n *Node) SendVia(ctx context.Context, via pool.Pool, q request.Spec, caller Caller) (protocol.Answer, error) {
-	return n.trackSilence(ctx, &nodeRequest{Spec: q, Caller: caller, Via: via})
+	return n.sendAndWait(ctx, &nodeRequest{Spec: q, Caller: caller, Via: via})
 }
 
 // interval returns how long a prompt answer may take. The first probe is due after that time.

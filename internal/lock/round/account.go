@@ -13,7 +13,7 @@ import (
 )
 
 // An account contains the ledgers of a Claim. Every request that can leave a key or a queue entry passes through
-// [Claim.keepLedger], and every release through [Claim.payDebt] or [Claim.postpone].
+// [Claim.sendAndRecord], and every release through [Claim.payDebt] or [Claim.postpone].
 type account struct {
 	mu      sync.Mutex
 	ledgers []ledger.Ledger  // one for each node, or nil before the first use; guarded by mu

@@ -22,7 +22,7 @@ func (c *Claim) restore(ctx context.Context, n *node.Node, q *request.Spec, star
 	if q.Hard {
 		again = again.Within(max(1, q.Limits.Timeout-spent))
 	}
-	a, err := c.keepLedger(ctx, n, 0, &again, c)
+	a, err := c.sendAndRecord(ctx, n, 0, &again, c)
 	if holds := c.Owner.ForfeitIfExpired(); !holds { // even if Unlock was called, its release may have arrived before the key was set
 		c.postpone(ctx, n, 0, q.Restoration().Reversal())
 	}
@@ -54,7 +54,7 @@ func (r *Round) restoreFor(i int, ttl time.Duration) (protocol.Answer, error) {
 		return protocol.Answer{State: protocol.Absent}, nil
 	}
 	defer r.claim.Owner.ForfeitIfExpired()
-	a, err := r.claim.keepLedger(r.ctx, r.nodes.All[i], i, &q, r)
+	a, err := r.claim.sendAndRecord(r.ctx, r.nodes.All[i], i, &q, r)
 	return a, r.recordAnswer(i, &q, a, err)
 }
 

@@ -7,7 +7,7 @@ var failoverMutants = []mutant{
 		[]edit{
 			{"internal/lock/node/node.go", "import (", "import (\n\t\"github.com/redlatch/redlatch/internal/lock/ledger\""},
 			{"internal/lock/node/node.go", "\treporter reporter\n", "\treporter reporter\n\tRepeat atomic.Pointer[func()]\n"},
-			{"internal/lock/node/node.go", "n.trackSilence(ctx, &req)\n", "n.trackSilence(ctx, &req)\n\tif req.Op == protocol.Release && a.State == protocol.Yes {\n\t\tq := &request.Spec{Request: req.Request, Limits: request.HardLimit(req.Limits.Timeout)}\n\t\trepeat := func() { n.AddPending(ctx, q, ledger.Ledger{}.Owed(q)) }\n\t\tn.Repeat.Store(&repeat)\n\t}\n"},
+			{"internal/lock/node/node.go", "n.sendAndWait(ctx, &req)\n", "n.sendAndWait(ctx, &req)\n\tif req.Op == protocol.Release && a.State == protocol.Yes {\n\t\tq := &request.Spec{Request: req.Request, Limits: request.HardLimit(req.Limits.Timeout)}\n\t\trepeat := func() { n.AddPending(ctx, q, ledger.Ledger{}.Owed(q)) }\n\t\tn.Repeat.Store(&repeat)\n\t}\n"},
 			{"internal/lock/line/subscriptions.go", "s.uses[i].joined.lost()\n", "s.uses[i].joined.lost()\n\t\tif repeat := s.nodes.All[i].Repeat.Swap(nil); repeat != nil {\n\t\t\t(*repeat)()\n\t\t}\n"},
 		}, 10000,
 	},
