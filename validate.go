@@ -69,7 +69,7 @@ func (m *Mutex) checkCommonConfig() error {
 		return m.locker.err
 	case len(m.engine.Key) > config.MaxText:
 		return tooLong("name", m.engine.Key)
-	case m.locker.switches && !m.terms.IsDropIn():
+	case m.locker.switches && !m.terms.AllowsSwitchingClient():
 		return badConfig("a MultiDBClient switches between independent servers without their locks, so a lock could have two holders: " +
 			"use a client for one server, or pass one pool for each of three or more servers to New")
 	case !m.terms.AllowsReservedNames() && protocol.IsHelperKey(m.engine.Key):

@@ -28,25 +28,55 @@ func designSection(t *testing.T, heading string) string {
 	return section
 }
 
-// Each function that the design names on the path of a Lock exists, and stands in the main file of its package.
-func TestPathOfALockInDesign(t *testing.T) {
-	link := regexp.MustCompile("\\[`([\\w.]+)`\\]\\(\\.\\./([^)]+)\\)")
-	links := link.FindAllStringSubmatch(designSection(t, "One Lock"), -1)
-	if len(links) == 0 || links[0][1] != "Mutex.Lock" {
-		t.Fatalf("got the links %q, want a path that begins with Mutex.Lock", links)
-	}
-	for _, found := range links {
-		name, file := found[1], found[2]
-		source, err := fs.ReadFile(repository, file)
+// A step is a link of the design to a function.
+type step struct{ name, file string }
+
+// stepsOf returns the functions that a section of the design names, and checks that their files declare them.
+func stepsOf(t *testing.T, heading string) (steps []step) {
+	t.Helper()
+	link := regexp.MustCompile("\\[`([\\w.]+)`\\]\\(\\.\\./([^)]+\\.go)\\)")
+	for _, found := range link.FindAllStringSubmatch(designSection(t, heading), -1) {
+		s := step{name: found[1], file: found[2]}
+		source, err := fs.ReadFile(repository, s.file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !declares(string(source), name) {
-			t.Errorf("%s does not declare %s", file, name)
+		if !declares(string(source), s.name) {
+			t.Errorf("%s does not declare %s", s.file, s.name)
 		}
-		if want := mainFileOf(path.Dir(file)); file != want {
-			t.Errorf("%s stands in %s, want %s", name, file, want)
+		steps = append(steps, s)
+	}
+	return steps
+}
+
+// Each function that the design names on the path of a Lock exists, and stands in the main file of its package.
+func TestPathOfALockInDesign(t *testing.T) {
+	steps := stepsOf(t, "One Lock")
+	if len(steps) == 0 || steps[0].name != "Mutex.Lock" {
+		t.Fatalf("got the steps %q, want a path that begins with Mutex.Lock", steps)
+	}
+	for _, s := range steps {
+		if want := mainFileOf(path.Dir(s.file)); s.file != want {
+			t.Errorf("%s stands in %s, want %s", s.name, s.file, want)
 		}
+	}
+}
+
+func TestPathOfARenewalInDesign(t *testing.T) {
+	steps := stepsOf(t, "One renewal")
+	if !slices.Contains(steps, step{"Lease.Extend", "internal/lock/lease/extend.go"}) {
+		t.Errorf("got the steps %q, want a path through Lease.Extend", steps)
+	}
+}
+
+// The design says that only one file of the engine reads the settings of the drop-in.
+func TestPolicyInDesign(t *testing.T) {
+	readers := slices.DeleteFunc(filesWith(t, ".Redsync."), func(file string) bool {
+		inEngine := path.Dir(file) == "." || strings.HasPrefix(file, "internal/lock/")
+		return !inEngine || strings.HasSuffix(file, "_test.go")
+	})
+	if want := []string{"internal/lock/lease/policy.go"}; !slices.Equal(readers, want) {
+		t.Errorf("the files %q read the settings of the drop-in, want only %q", readers, want)
 	}
 }
 

@@ -25,10 +25,6 @@ func (s *Terms) Pause() time.Duration {
 // does not notice an eviction. A start delay covers it, so a refusal would only fail calls that are right.
 func (s *Terms) guardHeedsMemory() bool { return s.Guard != 0 && s.StartDelay == 0 }
 
-// SparesOuterLocks reports whether a call waits for no pause while its goroutine holds another such lock. A native call may wait
-// for ever even without a pause, so its caller needs a deadline in any case.
-func (s *Terms) SparesOuterLocks() bool { return s.Redsync.Goroutine != nil && s.Pause() > 0 }
-
 // watchful reports whether the holder relies on package restart even if its process is new.
 func (s *Terms) watchful() bool { return s.Watchful && s.Pause() > 0 }
 

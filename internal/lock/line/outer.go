@@ -21,7 +21,7 @@ const (
 	minSweep       = 64                   // so many goroutines are not worth a sweep
 )
 
-// A goroutine is a result of dropin.Settings.Goroutine. The drop-in's Lock has no context that could name an outer lock. Nor can
+// A goroutine is a result of [lease.Terms.Goroutine]. The drop-in's Lock has no context that could name an outer lock. Nor can
 // every lock of the process count as one, because a busy process would then never pause.
 type goroutine int64
 
@@ -54,7 +54,7 @@ type outerLocks struct {
 // Exclusion: an outer lock that expires during a pause would get a second holder, although the servers may have lost nothing.
 func (l *Line) acquireNestable(ctx context.Context, lock *lease.Lock, budget Budget) AcquireResult {
 	all := &l.clients[0].outer
-	caller := goroutine(lock.Redsync.Goroutine())
+	caller := goroutine(lock.Goroutine())
 	if end := all.firstEnd(caller, lock.Key); !end.IsZero() && time.Until(end) < restart.Patience(lock.Pause()) {
 		budget.nestedUntil = end.Add(-time.Until(end) / 2) // the other half is for the work
 	}
@@ -71,7 +71,7 @@ func (l *Line) acquireNestable(ctx context.Context, lock *lease.Lock, budget Bud
 func (h HeldLock) RecordExtension() {
 	switch {
 	case h.outer == nil:
-	case h.outer.owner == goroutine(h.Lease.Terms().Redsync.Goroutine()):
+	case h.outer.owner == goroutine(h.Lease.Terms().Goroutine()):
 		h.outer.setUntil(h.Lease)
 	default:
 		h.outer.safe.Store(true)
