@@ -23,7 +23,7 @@ import (
 )
 
 // The simulator's server and a real server send the same replies to random commands. The test uses all kinds of
-// commands that package pool sends for a plain lock.
+// commands that package protocol sends for a plain lock.
 func TestSimulatedServerMatchesRealServer(t *testing.T) {
 	compareWithRealServer(t, randomCommand, func(testing.TB) double { return sim.NewServer() })
 }
@@ -39,7 +39,7 @@ func TestSimulatedLooksMatchRealServer(t *testing.T) {
 }
 
 // The server of package scripts and a real server send the same replies to random commands. The test uses all kinds of
-// commands that package pool sends for a plain lock.
+// commands that package protocol sends for a plain lock.
 func TestScriptsMatchRealServer(t *testing.T) {
 	compareWithRealServer(t, randomCommand, func(t testing.TB) double { return scriptServer{scripts.NewServer(t).Node(t).Commander()} })
 }
@@ -263,7 +263,7 @@ func scriptCommand(name string, args ...any) []any {
 	return append([]any{"EVAL", protocol.Scripts()[name].Text, int64(1)}, args...)
 }
 
-// randomCommand returns a random command that package pool can send, or a command that deletes the server's scripts.
+// randomCommand returns a random command that package protocol can send, or a command that deletes the server's scripts.
 // The keys that the commands set do not expire during the test.
 func randomCommand(r *rand.Rand) []any {
 	name, value := sim.Locks()[r.IntN(2)], values[r.IntN(len(values))]
@@ -351,7 +351,7 @@ func fencedOrGuardedCommand(r *rand.Rand, name, value string) []any {
 	return recordedCommand(req, r.IntN(4) == 0)
 }
 
-// recordedCommand returns the command that package pool sends for a request. If text is true, the command contains the
+// recordedCommand returns the command that package protocol sends for a request. If text is true, the command contains the
 // text of the script instead of its hash.
 func recordedCommand(req protocol.Request, text bool) []any {
 	var sent recorder

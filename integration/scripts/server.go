@@ -1,4 +1,4 @@
-// Package scripts tests the Lua scripts of package pool on miniredis, a Redis server that is written in Go. The tests
+// Package scripts tests the Lua scripts of package protocol on miniredis, a Redis server that is written in Go. The tests
 // need no Docker. They run in virtual time, so they can check times exactly.
 package scripts
 

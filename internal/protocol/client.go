@@ -6,7 +6,7 @@ import "context"
 // context is done or its timeout has passed. If such a Pool is a Locker's only node, the Locker
 // calls Ask in the caller's goroutine. Otherwise, the Locker starts a goroutine for the call, which
 // is slower but keeps a hung driver from blocking the caller. The conformance tests of package
-// pooltest check the guarantee.
+// protocoltest check the guarantee.
 type Bounded interface {
 	Asker
 

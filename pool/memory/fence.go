@@ -14,7 +14,7 @@ type counter struct {
 
 // count updates the lock's fencing token counter. It returns a new fencing token if the request
 // needs one, or else 0. This token is greater than req.Fence and than all earlier tokens of the
-// lock. The script fence.lua in package pool explains why the token also depends on the clock. The
+// lock. The script fence.lua in package protocol explains why the token also depends on the clock. The
 // caller holds mu.
 func (n *Node) count(req protocol.Request, now time.Time) (first uint64) {
 	c, found := n.fences[req.Name]

@@ -62,7 +62,7 @@ func (c *requestContext) Value(key any) any {
 // messageKey returns the key for the next message of a request. The context ctx belongs to this request.
 func (l *link) messageKey(ctx context.Context) uint64 {
 	r, ok := ctx.Value(requestContextKey{}).(*requestContext)
-	if !ok { // package pool is publishing a notification to test a subscription, which is not part of a request
+	if !ok { // package protocol is publishing a notification to test a subscription, which is not part of a request
 		l.subscriptions++
 		return mix(mix(l.world.s.seed, uint64(l.client.id)<<8|uint64(l.node)), 1<<41+l.subscriptions)
 	}

@@ -24,7 +24,7 @@ func NewServer() *Server {
 }
 
 // Do runs a command, and returns the reply in the same form as a [protocol.Commander]. It supports only the commands that
-// package pool sends for one of the [Locks].
+// package protocol sends for one of the [Locks].
 func (s *Server) Do(args ...any) (any, error) { return s.server.do(time.Since(s.start), args) }
 
 // Flush removes all scripts.

@@ -1,4 +1,4 @@
-// Package role lets package pool tell the drivers what each of its scripts does to a lock, without a public name.
+// Package role lets package protocol tell the drivers what each of its scripts does to a lock.
 package role
 
 // A Role tells whether it matters that a command is sent twice, or late.
@@ -11,7 +11,7 @@ const (
 	Releases               // a repetition finds no key
 )
 
-// scripts contains the declared roles, by hash and by text. It is read-only once package pool is initialized.
+// scripts contains the declared roles, by hash and by text. It is read-only once package protocol is initialized.
 var scripts = make(map[string]Role)
 
 // Declare records the role of a script. Call it only during the initialization of a package.

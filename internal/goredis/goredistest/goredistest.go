@@ -24,7 +24,7 @@ import (
 // The client is closed when the test ends.
 type Kind = func(t testing.TB, addr string) pool.Pool
 
-// RunKinds runs the conformance tests of package pooltest for each kind of client in the map.
+// RunKinds runs the conformance tests of package protocoltest for each kind of client in the map.
 func RunKinds(t *testing.T, kinds map[string]Kind) {
 	for name, open := range kinds {
 		t.Run(name, func(t *testing.T) {

@@ -1,4 +1,4 @@
-// Package pooltest contains the conformance tests that each driver must pass. It also provides a
+// Package protocoltest contains the conformance tests that each driver must pass. It also provides a
 // node that can fail on demand, a simple Redis server, and a proxy, for use in other tests.
 package protocoltest
 

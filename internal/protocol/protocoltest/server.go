@@ -17,7 +17,7 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// A Server is a simple Redis server for testing drivers. It supports the requests of package pool,
+// A Server is a simple Redis server for testing drivers. It supports the requests of package protocol,
 // the connection handshakes of common client libraries, and subscriptions to channels. It stores
 // keys in a [memory.Node].
 type Server struct {

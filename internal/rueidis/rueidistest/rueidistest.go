@@ -1,5 +1,5 @@
 // Package rueidistest contains tests that the drivers for rueidis and valkey-go share. They
-// complement the conformance tests of package pooltest.
+// complement the conformance tests of package protocoltest.
 package rueidistest
 
 import (
