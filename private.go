@@ -32,11 +32,14 @@ func (p *privateMutex) Reacquire(ctx context.Context, lost error) error {
 
 func (p *privateMutex) Apply(option func(private.Mutex)) {
 	m := mutexOf(p)
-	if m.current().mustBeReleased() && !m.canReleaseWith(option) {
+	if m.mustRelease() && !m.canReleaseWith(option) {
 		option = refuse
 	}
 	m.configure(option)
 }
+
+// mustRelease reports whether m has acquired or extended a lock, and has not begun to release it.
+func (m *Mutex) mustRelease() bool { return !m.Until().IsZero() && !m.current().Lease.Ended() }
 
 // canReleaseWith reports whether Unlock would still delete the same key after the option was applied to m.
 func (m *Mutex) canReleaseWith(option Option) bool {
@@ -48,9 +51,4 @@ func (m *Mutex) canReleaseWith(option Option) bool {
 // refuse takes the place of an option that would keep a held lock from being released.
 func refuse(p private.Mutex) {
 	mutexOf(p).refused = badConfig("an option was applied that would keep the held lock from being released: pass that option to NewMutex")
-}
-
-// mustBeReleased reports whether the Mutex has acquired or extended l, and has not begun to release it. The lock may be nil.
-func (l *acquisition) mustBeReleased() bool {
-	return l != nil && !l.Lease.Until().IsZero() && !l.Lease.Ended()
 }

@@ -21,7 +21,7 @@ func (m *Mutex) configure(options ...Option) {
 		}
 		option((*privateMutex)(m))
 	}
-	m.err = m.checkCommonConfig()
+	m.err = cmp.Or(m.invalid, m.locker.err, m.checkCommonConfig())
 	m.acquireErr = cmp.Or(m.refused, m.checkOptions(), m.checkStartDelay())
 }
 
@@ -59,14 +59,10 @@ func (m *Mutex) checkRelease(l *acquisition) error {
 // checkConfig returns an error if the configuration is invalid.
 func (m *Mutex) checkConfig() error { return cmp.Or(m.err, m.acquireErr) }
 
-// checkCommonConfig returns an error if a configuration problem, such as a nil pool, affects every method of m. It does
+// checkCommonConfig returns an error if a problem with the name or the options affects every method of m. It does
 // not check the settings that only some methods need.
 func (m *Mutex) checkCommonConfig() error {
 	switch {
-	case m.invalid != nil:
-		return m.invalid
-	case m.locker.err != nil:
-		return m.locker.err
 	case len(m.engine.Key) > config.MaxText:
 		return tooLong("name", m.engine.Key)
 	case m.locker.switches && !m.terms.AllowsSwitchingClient():

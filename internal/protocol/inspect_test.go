@@ -57,9 +57,12 @@ func TestInspect(t *testing.T) {
 		got, err := NewRedis(i).Inspect(t.Context(), time.Second)
 		want := check.Inspection{
 			Server: "valkey", Version: "9.1.2", Mode: "standalone", Role: "replica", RunID: "abc", History: "def", Uptime: 90 * time.Second,
-			Persistence: check.Persistence{"yes", "everysec", "no"}, Memory: check.Memory{1000, 5000, "allkeys-lru"}, Replicas: 2,
-			MinReplicas: &check.MinReplicas{1, 7 * time.Second},
-			RoundTrip:   10 * time.Millisecond, Clock: &check.Clock{at.Sub(time.Unix(946684800, 0)) - 25*time.Millisecond, 5 * time.Millisecond},
+			Persistence: check.Persistence{Log: "yes", Fsync: "everysec", Snapshots: "no"},
+			Memory:      check.Memory{Used: 1000, Max: 5000, Policy: "allkeys-lru"},
+			Replicas:    2,
+			MinReplicas: &check.MinReplicas{ToWrite: 1, MaxLag: 7 * time.Second},
+			RoundTrip:   10 * time.Millisecond,
+			Clock:       &check.Clock{Offset: at.Sub(time.Unix(946684800, 0)) - 25*time.Millisecond, Error: 5 * time.Millisecond},
 		}
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("got  %+v, %v, %v\nwant %+v, %v", got, got.Clock, err, want, want.Clock)

@@ -425,7 +425,7 @@ func TestDoReleasesAfterTheValueWasReplaced(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		for _, value := range []string{"", "the value of another lock"} {
 			w.Must(w.Locker.Do(w.Context(), locktest.Name, func(ctx context.Context) error {
-				redlatch.WithValue(value)(redlatch.FromContext(ctx))
+				locktest.Apply(redlatch.FromContext(ctx), redlatch.WithValue(value))
 				return nil
 			}))
 			w.WantNoKeys()
