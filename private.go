@@ -16,9 +16,10 @@ type privateMutex Mutex
 // mutexOf returns the Mutex to which an option is being applied.
 func mutexOf(p private.Mutex) *Mutex { return (*Mutex)(p.(*privateMutex)) }
 
-func (p *privateMutex) Name() string        { return p.name }
-func (p *privateMutex) Key() string         { return p.engine.Key }
-func (p *privateMutex) Terms() *lease.Terms { return &p.terms }
+func (p *privateMutex) Public() private.Public { return (*Mutex)(p) }
+func (p *privateMutex) Name() string           { return p.name }
+func (p *privateMutex) Key() string            { return p.engine.Key }
+func (p *privateMutex) Terms() *lease.Terms    { return &p.terms }
 
 func (p *privateMutex) Valid(ctx context.Context) error { return mutexOf(p).valid(ctx) }
 

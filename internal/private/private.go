@@ -11,6 +11,9 @@ import (
 
 // A Mutex is the private side of a redlatch.Mutex.
 type Mutex interface {
+	// Public returns the mutex itself. The simulator needs that for the mutexes that Do and Hold create.
+	Public() Public
+
 	// Name returns the name of the lock.
 	Name() string
 
@@ -48,5 +51,8 @@ func NewHandle(m Mutex) Handle { return Handle{m} }
 
 func (h *Handle) private() Mutex { return h.mutex }
 
-// Of returns the private side of a *redlatch.Mutex from NewMutex.
-func Of(mutex interface{ private() Mutex }) Mutex { return mutex.private() }
+// A Public is a *redlatch.Mutex from NewMutex. This package cannot import that type.
+type Public interface{ private() Mutex }
+
+// Of returns the private side of a mutex.
+func Of(mutex Public) Mutex { return mutex.private() }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/private"
 )
 
 // A compositeCall is the call of a cycle with a [compositePlan]. The world's mu guards all fields that change.
@@ -126,9 +127,9 @@ func (m *mutex) valueOrNone() string {
 
 // option is the redlatch.Option for each Mutex of the call. The Mutexes of DoAll run concurrently, so each of them has
 // its own values and random numbers.
-func (k *compositeCall) option(made *redlatch.Mutex) {
+func (k *compositeCall) option(made private.Mutex) {
 	c, w, cy, lock := k.client, k.client.world, k.cycle, lockIndex(made.Name())
-	m := &mutex{Mutex: made, call: k, workerState: &workerState{
+	m := &mutex{Mutex: made.Public().(*redlatch.Mutex), call: k, workerState: &workerState{
 		client: c, worker: k.state.worker, epoch: k.state.epoch, lock: lock, caller: k.state.caller,
 		random: rand.New(rand.NewPCG(w.s.seed, cy.key()|uint64(lock))),
 	}}

@@ -68,8 +68,8 @@ func readerOwner(value string) string {
 // makeReader makes one Mutex of the call a reader. The caller holds the world's mu.
 func (k *compositeCall) makeReader(m *mutex) {
 	owner := "reader-" + k.owner(m.lock)
-	private.Of(m.Mutex).Apply(redlatch.WithShared())
-	private.Of(m.Mutex).Apply(redlatch.WithOwner(owner))
+	redlatch.WithShared()(private.Of(m.Mutex))
+	redlatch.WithOwner(owner)(private.Of(m.Mutex))
 	k.client.world.judge.readers[owner] = k
 }
 
