@@ -10,24 +10,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gomodule/redigo/redis"
-
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
-	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// Every replica of a service runs this program at night, but only one of them writes the report. The example needs a
-// Redis server on 127.0.0.1:6379.
+// Every replica of a service runs this program at night, but only one of them writes the report. A real program passes the
+// pool of a driver, such as goredis.NewPool(client), instead of the node in memory.
 func Example() {
-	server := &redis.Pool{
-		MaxIdle: 4,
-		DialContext: func(ctx context.Context) (redis.Conn, error) {
-			return redis.DialContext(ctx, "tcp", "127.0.0.1:6379")
-		},
-	}
-	locker := redlatch.New(redigo.NewPool(server))
+	locker := redlatch.New(memory.New())
 
 	ran, err := locker.Once(context.Background(), "nightly-report", 12*time.Hour, writeReport, redlatch.WithMaxWait(24*time.Hour))
 	switch {
