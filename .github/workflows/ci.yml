@@ -30,8 +30,8 @@ jobs:
       - run: make demo ARGS='--for 3s'
       - run: make demo ARGS='--for 5s --nodes 3'
 
-  # The other jobs use the modules of the checkout, so only this job notices that a module needs newer code than its pin.
-  # It leaves out pull requests, because a pin must name a commit of main.
+  # The other jobs use the modules of the checkout, so only this job notices that otel or the command needs newer code
+  # than its pin. It leaves out pull requests, because a pin must name a commit of main.
   install:
     name: installation as a user
     if: github.event_name == 'push'

@@ -16,7 +16,7 @@ func TestInstalledVersionIsTheRelease(t *testing.T) {
 	const script = `
 		git init -q
 		git -c user.name=test -c user.email=test@example.com commit -q --allow-empty -m release
-		for tag in cmd/redlatch/v0.8.0 redsync/redis/goredis/v9.8.0 v0.8.0; do git tag $tag; done
+		for tag in cmd/redlatch/v0.8.0 otel/v0.8.0 v0.8.0; do git tag $tag; done
 		make install DESTDIR= PREFIX="$0" >&2
 		"$0/bin/redlatch" version`
 	cmd := exec.Command("sh", "-ec", script, t.TempDir())

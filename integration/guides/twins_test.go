@@ -35,8 +35,8 @@ var twinTranslations = map[string]*strings.Replacer{
 	),
 }
 
-// The drivers for rueidis and valkey-go have the same source, apart from the names. Each driver is a module, so its own
-// tests cannot read its twin. Run this test with -count=1, as make does: Go's cache ignores the files of other modules.
+// The drivers for rueidis and valkey-go have the same source, apart from the names. Run this test with -count=1, as make
+// does: Go's cache ignores the files of other modules.
 func TestTwinsHaveTheSameSource(t *testing.T) {
 	for dir, translation := range twinTranslations {
 		t.Run(dir, func(t *testing.T) {
