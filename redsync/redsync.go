@@ -7,6 +7,7 @@ import (
 	"github.com/redlatch/redlatch/internal/nilable"
 	"github.com/redlatch/redlatch/internal/private"
 	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/redsync/internal/external"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
@@ -37,10 +38,7 @@ type Redsync struct {
 func New(pools ...redis.Pool) *Redsync {
 	nodes := make([]pool.Pool, len(pools))
 	for i, p := range pools {
-		nodes[i] = nodeOf(p)
-		if external, ok := nodes[i].(*externalNode); ok {
-			external.votes = len(pools) > 1
-		}
+		nodes[i] = nodeOf(p, len(pools) > 1)
 	}
 	locker := redlatch.New(nodes...)
 	r := &Redsync{locker: locker, nodes: len(nodes), handoffs: new(handoffs)}
@@ -59,15 +57,15 @@ func (r *Redsync) defaults(m private.Mutex) {
 	settings.Goroutine = goid.Get
 }
 
-// nodeOf returns p if it implements pool.Pool. Otherwise it returns a node that uses the connections of p.
-func nodeOf(p redis.Pool) pool.Pool {
+// nodeOf returns p if it implements pool.Pool. Otherwise it returns a node that uses the connections of p: see [external.New].
+func nodeOf(p redis.Pool, votes bool) pool.Pool {
 	if nilable.IsNil(p) {
 		return nil
 	}
 	if node, ok := p.(pool.Pool); ok {
 		return node
 	}
-	return newExternalNode(p)
+	return external.New(p, votes)
 }
 
 // Redlatch returns a Locker for the same nodes. The Locker uses redlatch's defaults, not redsync's. On a saturated

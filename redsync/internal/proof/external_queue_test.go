@@ -1,4 +1,4 @@
-package redsync
+package proof_test
 
 import (
 	"context"
@@ -10,9 +10,11 @@ import (
 	"github.com/go-redsync/redsync/v4/redis/redigo"
 	client "github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/redsync/internal/external"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
@@ -29,7 +31,7 @@ func newExternalTest(t *testing.T) *externalTest {
 	p := &client.Pool{MaxIdle: 1, Dial: func() (client.Conn, error) { return client.Dial("tcp", s.Addr()) }}
 	t.Cleanup(func() { p.Close() })
 	l := &externalTest{T: t, server: s, pool: redigo.NewPool(p)}
-	l.node = newExternalNode(l.pool)
+	l.node = external.New(l.pool, false)
 	return l
 }
 
@@ -145,7 +147,7 @@ func TestExternalPoolAvoidsTheQueueOfAMovingSlot(t *testing.T) {
 	l.want(waits("a"), yes)
 	l.server.RefuseHelperKeys("")
 	a, err := l.node.Ask(context.Background(), protocol.Request{Op: protocol.Release, Name: "lock", Value: "a", Again: true, Timeout: time.Minute})
-	if err != nil || a.State != protocol.Yes || !a.Queued && l.node.(*externalNode).state.Refusals.Moving("lock") {
+	if err != nil || a.State != protocol.Yes || !a.Queued && driver.StateOf(l.node.(protocol.Sharer).SharedClient()).Refusals.Moving("lock") {
 		t.Errorf("got %+v, %v, want a release that has not left the queue", a, err)
 	}
 }
@@ -184,7 +186,7 @@ func TestExternalPoolDoesNotRetain(t *testing.T) {
 	l.want(late, yes)
 	l.want(late, protocol.Answer{State: protocol.Absent})
 
-	l.node = newExternalNode(unknownPool{l.pool})
+	l.node = external.New(unknownPool{l.pool}, false)
 	l.want(waits("a"), yes)
 	l.want(retains("a"), yes)
 	l.want(retains("a"), protocol.Answer{State: protocol.Absent})
@@ -196,7 +198,7 @@ type unknownPool struct{ redis.Pool }
 // With a pool of an unknown type, a node sends only redsync's commands.
 func TestUnknownPoolDoesNotUseTheQueue(t *testing.T) {
 	l := newExternalTest(t)
-	l.node = newExternalNode(unknownPool{l.pool})
+	l.node = external.New(unknownPool{l.pool}, false)
 	l.want(waits("a"), yes)
 	l.want(waits("b"), protocol.Answer{State: protocol.Other})
 	if n := l.server.Count("EVALSHA") + l.server.Count("EVAL"); n != 0 {
@@ -231,7 +233,7 @@ func TestExternalPoolReplyLost(t *testing.T) {
 		return losing{c, &lose}, err
 	}}
 	t.Cleanup(func() { p.Close() })
-	l.node = newExternalNode(redigo.NewPool(p))
+	l.node = external.New(redigo.NewPool(p), false)
 	lose = 1
 	l.want(waits("a"), protocol.Answer{State: protocol.Yes, Place: protocol.Joined, Owner: "a", Resent: true})
 	lose = 1
@@ -241,26 +243,6 @@ func TestExternalPoolReplyLost(t *testing.T) {
 	l.want(waitsAgain("b"), taken)
 	lose = 1
 	l.want(handsOver("b"), protocol.Answer{State: protocol.Absent, Resent: true})
-}
-
-// clientError imitates the error that rueidis returns for a server's error reply.
-type clientError string
-
-func (e clientError) Error() string    { return string(e) }
-func (e clientError) IsNoScript() bool { return false }
-
-func TestExternalPoolErrorReplies(t *testing.T) {
-	for err, want := range map[error]string{
-		clientError("unknown command 'EVALSHA'"): "ERR unknown command 'EVALSHA'",
-		clientError("NOPERM no permissions"):     "NOPERM no permissions",
-		client.Error("CROSSSLOT Keys"):           "CROSSSLOT Keys",
-		io.EOF:                                   "",
-	} {
-		refusal := (*pool.ServerError)(nil)
-		if errors.As(refusalOf(err), &refusal) != (want != "") || refusal != nil && refusal.Message != want {
-			t.Errorf("%v: got %v, want %q", err, refusalOf(err), want)
-		}
-	}
 }
 
 func TestExternalPoolLengthensItsKey(t *testing.T) {

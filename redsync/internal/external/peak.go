@@ -1,4 +1,4 @@
-package redsync
+package external
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 
 // askWithinQueueLimit is like ask, but applies [scope.WithQueueLimit]. Redsync ends the context of a try at about the same
 // time, so every pool expects that.
-func (n *externalNode) askWithinQueueLimit(ctx context.Context, req protocol.Request, start time.Time, again bool) (protocol.Answer, error) {
+func (n *Node) askWithinQueueLimit(ctx context.Context, req protocol.Request, start time.Time, again bool) (protocol.Answer, error) {
 	limit, ok := scope.QueueLimit(ctx)
 	if !ok || !n.pooled {
 		return n.ask(ctx, req, start, again)

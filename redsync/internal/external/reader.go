@@ -1,4 +1,4 @@
-package redsync
+package external
 
 import (
 	"errors"

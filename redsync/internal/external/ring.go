@@ -1,4 +1,4 @@
-package redsync
+package external
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 )
 
 // askAtHome is like askWithinQueueLimit, but fails for a name that a Ring has moved: see [driver.Rings.AtHome].
-func (n *externalNode) askAtHome(ctx context.Context, req protocol.Request, start time.Time, again bool) (protocol.Answer, error) {
+func (n *Node) askAtHome(ctx context.Context, req protocol.Request, start time.Time, again bool) (protocol.Answer, error) {
 	if len(n.rings) == 0 {
 		return n.askWithinQueueLimit(ctx, req, start, again)
 	}
@@ -30,7 +30,7 @@ func (n *externalNode) askAtHome(ctx context.Context, req protocol.Request, star
 }
 
 // echo runs [driver.EchoScript].
-func (n *externalNode) echo(ctx context.Context, key string) (any, error) {
+func (n *Node) echo(ctx context.Context, key string) (any, error) {
 	conn, err := n.pool.Get(ctx)
 	if err != nil {
 		return nil, err

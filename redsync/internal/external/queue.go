@@ -1,4 +1,4 @@
-package redsync
+package external
 
 import (
 	"errors"
@@ -12,7 +12,7 @@ import (
 // askWithQueue sends req by running one of the wait queue's scripts. It sends nothing and returns done == false if req
 // does not involve the queue, if the pool is of an unknown type, or if the server has recently rejected the queue's
 // scripts. Clients in the queue poll, because the pool cannot subscribe to notifications.
-func (n *externalNode) askWithQueue(conn redis.Conn, req protocol.Request, start time.Time, again bool) (a protocol.Answer, done bool, err error) {
+func (n *Node) askWithQueue(conn redis.Conn, req protocol.Request, start time.Time, again bool) (a protocol.Answer, done bool, err error) {
 	req.Listens = false
 	script, keysAndArgs, ok := req.QueueScript()
 	if ok && n.state.Refusals.Moving(req.Name) {

@@ -1,4 +1,5 @@
-package redsync
+// Package external lets the lock use a pool from outside redlatch, such as one of the original redsync.
+package external
 
 import (
 	"cmp"
@@ -21,16 +22,16 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-// An externalNode is a node that uses a pool from outside redlatch. Such a pool implements only redsync's interface.
+// A Node is a node that uses a pool from outside redlatch. Such a pool implements only redsync's interface.
 // The node therefore uses only SetNX, Get, PTTL, and scripts with the same arguments and replies as redsync's own
 // scripts. Pools that imitate Redis, for example in tests, are supported too.
 //
 // If the pool comes from the original redsync module, the node also runs the scripts for restarts, the wait queue, top-ups
 // and WithMinHold. Such a pool cannot subscribe to notifications, so its clients poll while they wait.
 //
-// An externalNode does not implement protocol.Bounded, because it cannot promise to answer within the request's timeout:
+// A Node does not implement protocol.Bounded, because it cannot promise to answer within the request's timeout:
 // some pools ignore the context passed to Get.
-type externalNode struct {
+type Node struct {
 	pool    redis.Pool
 	id      any
 	own     []any // the clients of a known library that id consists of
@@ -49,17 +50,17 @@ type externalNode struct {
 }
 
 var (
-	_ protocol.Identified = (*externalNode)(nil)
-	_ protocol.Idler      = (*externalNode)(nil)
-	_ protocol.Sharer     = (*externalNode)(nil)
-	_ protocol.Sized      = (*externalNode)(nil)
-	_ traits.Pool         = (*externalNode)(nil)
+	_ protocol.Identified = (*Node)(nil)
+	_ protocol.Idler      = (*Node)(nil)
+	_ protocol.Sharer     = (*Node)(nil)
+	_ protocol.Sized      = (*Node)(nil)
+	_ traits.Pool         = (*Node)(nil)
 )
 
-// newExternalNode returns a node that uses p, or nil if the client in p is nil. If p comes from the original redsync,
-// two nodes with the same client have the same ID.
-func newExternalNode(p redis.Pool) pool.Pool {
-	n := &externalNode{pool: p, id: p, resends: true, pooled: true}
+// New returns a node that uses p, or nil if the client in p is nil. If p comes from the original redsync,
+// two nodes with the same client have the same ID. The argument "votes" tells whether the node is one of several.
+func New(p redis.Pool, votes bool) pool.Pool {
+	n := &Node{pool: p, id: p, votes: votes, resends: true, pooled: true}
 	if wrapper, ok := wrapperOf(p); ok {
 		n.id, n.own = clientOf(wrapper)
 		if n.id == nil {
@@ -79,19 +80,19 @@ func newExternalNode(p redis.Pool) pool.Pool {
 }
 
 // SharedClient implements [protocol.Sharer].
-func (n *externalNode) SharedClient() any { return n.shared }
+func (n *Node) SharedClient() any { return n.shared }
 
 // ID implements [protocol.Identified]. Two pools with the same client have the same ID.
-func (n *externalNode) ID() any { return n.id }
+func (n *Node) ID() any { return n.id }
 
 // Idle implements [protocol.Idler].
-func (n *externalNode) Idle() int { return driver.Idle(n.id) }
+func (n *Node) Idle() int { return driver.Idle(n.id) }
 
 // PoolSize implements [protocol.Sized].
-func (n *externalNode) PoolSize() int { return n.recovery.PoolSize }
+func (n *Node) PoolSize() int { return n.recovery.PoolSize }
 
 // Traits implements [traits.Pool].
-func (n *externalNode) Traits() traits.Traits {
+func (n *Node) Traits() traits.Traits {
 	return traits.Traits{
 		HasQueue:    n.pooled,
 		Waits:       slices.ContainsFunc(n.own, driver.Waits),
@@ -103,10 +104,10 @@ func (n *externalNode) Traits() traits.Traits {
 }
 
 // Rehashes implements [protocol.Rehasher].
-func (n *externalNode) Rehashes() bool { return len(n.rings) > 0 || driver.HasMultiDB(n.own) }
+func (n *Node) Rehashes() bool { return len(n.rings) > 0 || driver.HasMultiDB(n.own) }
 
 // retries returns how many times Ask repeats a request whose connection was closed: see [protocol.Redis.Ask].
-func (n *externalNode) retries() int {
+func (n *Node) retries() int {
 	if n.state.Paused() {
 		return 0
 	}
@@ -114,14 +115,14 @@ func (n *externalNode) retries() int {
 }
 
 // Ask implements [pool.Pool].
-func (n *externalNode) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+func (n *Node) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	return n.recovery.Ask(ctx, req, n.send)
 }
 
 // send sends req. If the connection turns out to be closed, send repeats the request on another connection. Repeating
 // is safe, because no request changes a key that holds another client's value. If a repeated Acquire request finds that
 // the key exists, send checks whether the first attempt created the key.
-func (n *externalNode) send(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+func (n *Node) send(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 	if err := req.Validate(); err != nil {
 		return protocol.Answer{}, err
 	}
@@ -163,7 +164,7 @@ func (n *externalNode) send(ctx context.Context, req protocol.Request) (protocol
 
 // bound returns the context that the pool receives for req. A client that multiplexes would return an awaited command as soon
 // as the caller gives up, although that command stays on its way.
-func (n *externalNode) bound(ctx context.Context, req protocol.Request) (context.Context, context.CancelFunc) {
+func (n *Node) bound(ctx context.Context, req protocol.Request) (context.Context, context.CancelFunc) {
 	if n.multiplexes && scope.IsAwaited(ctx) {
 		return context.WithTimeout(context.WithoutCancel(ctx), scope.AwaitLimit)
 	}
@@ -173,7 +174,7 @@ func (n *externalNode) bound(ctx context.Context, req protocol.Request) (context
 var errNoFenceOrGuard = protocol.NotSent(fmt.Errorf("redsync: %w: this pool supports neither fencing tokens nor the restart guard: use a pool of the packages below redlatch/redsync/redis", protocol.ErrUnsupported))
 
 // ask sends req on one connection. If req was sent before, the "again" argument is true.
-func (n *externalNode) ask(ctx context.Context, req protocol.Request, start time.Time, again bool) (protocol.Answer, error) {
+func (n *Node) ask(ctx context.Context, req protocol.Request, start time.Time, again bool) (protocol.Answer, error) {
 	if n.dropsReply && req.Op == protocol.Acquire {
 		var stop func() bool
 		ctx, stop = driver.KeepingReply(ctx)
@@ -200,7 +201,7 @@ func (n *externalNode) ask(ctx context.Context, req protocol.Request, start time
 }
 
 // askWithoutQueue sends req without using the wait queue.
-func (n *externalNode) askWithoutQueue(conn redis.Conn, req protocol.Request, start time.Time, again bool) (protocol.Answer, error) {
+func (n *Node) askWithoutQueue(conn redis.Conn, req protocol.Request, start time.Time, again bool) (protocol.Answer, error) {
 	switch req.Op {
 	case protocol.Acquire:
 		a, err := setNX(conn, req)
@@ -391,7 +392,7 @@ func refusalOf(err error) error {
 }
 
 // explain converts the error of a client library to an error that package pool defines.
-func (n *externalNode) explain(ctx, bounded context.Context, req protocol.Request, err error) error {
+func (n *Node) explain(ctx, bounded context.Context, req protocol.Request, err error) error {
 	var network net.Error
 	switch {
 	case ctx.Err() != nil:
