@@ -33,20 +33,25 @@ func (p *privateMutex) Reacquire(ctx context.Context, lost error) error {
 
 func (p *privateMutex) Apply(option func(private.Mutex)) {
 	m := mutexOf(p)
+	if option == nil {
+		option = invalidOption(badConfig("an option is nil"))
+	}
 	if m.mustRelease() && !m.canReleaseWith(option) {
 		option = refuse
 	}
 	m.configure(option)
 }
 
-// mustRelease reports whether m has acquired or extended a lock, and has not begun to release it.
-func (m *Mutex) mustRelease() bool { return !m.Until().IsZero() && !m.current().Lease.Ended() }
+// mustRelease reports whether m has a valid lock, and has not begun to release it.
+func (m *Mutex) mustRelease() bool {
+	return m.terms.Machine.Now().Before(m.Until()) && !m.current().Lease.Ended()
+}
 
 // canReleaseWith reports whether Unlock would still delete the same key after the option was applied to m.
 func (m *Mutex) canReleaseWith(option Option) bool {
 	locker := Locker{servers: m.locker, defaults: m.lockOptions}
 	trial := locker.NewMutex(m.name, option)
-	return trial.err == nil && trial.engine.Key == m.engine.Key
+	return trial.err == nil && !trial.terms.Shared && trial.engine.Key == m.engine.Key
 }
 
 // refuse takes the place of an option that would keep a held lock from being released.

@@ -83,6 +83,12 @@ func (m *Mutex) checkCommonConfig() error {
 	return cmp.Or(ofPermits, ofReaders)
 }
 
+// hasGivenValue reports whether the latest lock of m comes from WithValue.
+func (m *Mutex) hasGivenValue() bool {
+	l := m.current()
+	return l != nil && l.Lease.Inherited()
+}
+
 // tooLong returns the error for a text that exceeds config.MaxText. The error omits the text, which can be a value.
 func tooLong(what, text string) error {
 	return badConfig("the %s has %d bytes: it must have at most 1 MiB", what, len(text))

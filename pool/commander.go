@@ -31,7 +31,8 @@ type Subscriber interface {
 	Commander
 
 	// Subscribe subscribes to a channel on a connection of its own. It calls subscribed after
-	// the server's confirmation, and then message for each message, one call at a time.
+	// the server's confirmation, and then message for each message. These calls run one at a
+	// time, in order, and never after Subscribe has returned.
 	//
 	// Subscribe blocks until ctx is done or the connection breaks, and notices a dead connection
 	// within a minute. It closes the connection, and returns an error like those of Do.

@@ -8,6 +8,7 @@ var (
 	ErrNotSent      = protocol.ErrNotSent      // nothing was sent, as after a failed dial
 	ErrClosed       = protocol.ErrClosed       // the connection was closed before the reply
 	ErrClientClosed = protocol.ErrClientClosed // the program has closed the client
+	ErrUnsupported  = protocol.ErrUnsupported  // the server lacks a feature that an option needs
 	ErrQuarantined  = protocol.ErrQuarantined  // the server may have lost locks, and grants none yet
 )
 

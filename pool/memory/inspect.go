@@ -10,7 +10,7 @@ import (
 
 var _ protocol.Inspector = (*Node)(nil)
 
-// Inspect implements [protocol.Inspector]. It returns immediately.
+// Inspect is called by a Locker. It returns immediately.
 func (n *Node) Inspect(ctx context.Context, _ time.Duration) (check.Inspection, error) {
 	return check.Inspection{
 		Server: "memory", Mode: "standalone", Role: "master", Uptime: -1,
@@ -19,7 +19,7 @@ func (n *Node) Inspect(ctx context.Context, _ time.Duration) (check.Inspection, 
 	}, answers(ctx)
 }
 
-// DryRun implements [protocol.Inspector]. It returns an error only if req is invalid or ctx is done,
+// DryRun is called by a Locker. It returns an error only if req is invalid or ctx is done,
 // because every client may use every lock.
 func (n *Node) DryRun(ctx context.Context, req protocol.Request) error {
 	if err := req.Validate(); err != nil {
@@ -28,7 +28,7 @@ func (n *Node) DryRun(ctx context.Context, req protocol.Request) error {
 	return answers(ctx)
 }
 
-// Guard implements [protocol.Inspector].
+// Guard is called by a Locker.
 func (n *Node) Guard(ctx context.Context, _ time.Duration, _ string, d time.Duration) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()

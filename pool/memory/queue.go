@@ -107,7 +107,7 @@ func (n *Node) retain(req protocol.Request, k key, now time.Time) protocol.Answe
 	return a
 }
 
-// Listen implements [protocol.Listener].
+// Listen is called by a Locker.
 func (n *Node) Listen(ctx context.Context, inbox string, up func(), handed func(value string)) error {
 	in := &mailbox{full: make(chan struct{}, 1)}
 	n.mu.Lock()

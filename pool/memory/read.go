@@ -12,7 +12,7 @@ import (
 
 var _ protocol.Reader = (*Node)(nil)
 
-// Read implements [protocol.Reader]. It returns immediately.
+// Read is called by a Locker. It returns immediately.
 func (n *Node) Read(ctx context.Context, req protocol.Request) (protocol.Entry, error) {
 	if err := answers(ctx); err != nil {
 		return protocol.Entry{}, err
@@ -22,7 +22,7 @@ func (n *Node) Read(ctx context.Context, req protocol.Request) (protocol.Entry, 
 	return n.entry(req.Name, time.Now()), nil
 }
 
-// Scan implements [protocol.Reader]. It reports all entries in one page.
+// Scan is called by a Locker. It reports all entries in one page.
 func (n *Node) Scan(ctx context.Context, req protocol.Request, page func([]protocol.Entry)) error {
 	if err := answers(ctx); err != nil {
 		return err

@@ -19,7 +19,7 @@ type registrations struct {
 	configurations map[string]time.Time // the time at which each configuration expires
 }
 
-// Register implements [protocol.Registrar]. It returns immediately.
+// Register is called by a Locker. It returns immediately.
 func (n *Node) Register(ctx context.Context, m protocol.Registration) (protocol.Registrations, error) {
 	if err := ctx.Err(); err != nil {
 		return protocol.Registrations{}, protocol.NotSent(err)

@@ -3,6 +3,7 @@ package proof_test
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/redsync"
@@ -12,6 +13,7 @@ func TestAppliedOptionLeavesNoKey(t *testing.T) {
 	for what, option := range map[string]redlatch.Option{
 		"a prefix":        redlatch.WithPrefix("x:"),
 		"several permits": redlatch.WithPermits(2),
+		"readers":         redlatch.WithShared(),
 		"nil":             nil,
 	} {
 		t.Run(what, func(t *testing.T) {
@@ -45,5 +47,17 @@ func TestPrefixAppliedWithoutHeldLock(t *testing.T) {
 		}
 		heir := w.rs.NewMutex(name, redsync.WithValue(m.Value()), prefix)
 		w.wantTrue(heir.Unlock())
+	})
+}
+
+// The programs of redsync let locks expire on purpose.
+func TestPrefixAppliedAfterTheExpiry(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		m := w.lock()
+		time.Sleep(expiry)
+		redsync.WithRedlatch(redlatch.WithPrefix("x:")).Apply(m)
+		if err := m.Lock(); err != nil || w.nodes[0].Keys()["x:"+name] != m.Value() {
+			w.Errorf("got %v and the keys %q, want a key with the prefix", err, w.nodes[0].Keys())
+		}
 	})
 }

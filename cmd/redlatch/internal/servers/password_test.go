@@ -196,6 +196,7 @@ func TestFileThatIsNotText(t *testing.T) {
 	for saved, want := range map[string]string{
 		inUTF16(binary.LittleEndian, mark):                    "UTF-16 without a byte order mark",
 		inUTF16(binary.BigEndian, mark):                       "UTF-16 without a byte order mark",
+		"0\x82\x03\x00" + mark:                                "convert a binary certificate or key to PEM", // DER
 		mark + "\x00":                                         "NUL bytes",
 		"\xff\xfe\x00\x00z\x00\x00\x00":                       "NUL bytes",        // UTF-32
 		inUTF16(binary.LittleEndian, "\ufeff"+mark) + "\n":    "not valid UTF-16", // echo has added a byte

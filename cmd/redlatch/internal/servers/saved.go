@@ -50,7 +50,8 @@ func readText(name string) (string, error) {
 	case err != nil:
 		return "", err
 	case strings.Contains(text, "\x00"):
-		return "", fmt.Errorf("%s contains NUL bytes, like a binary file or UTF-16 without a byte order mark: save it as text in UTF-8", display.Text(name))
+		return "", fmt.Errorf("%s contains NUL bytes, like a binary file or UTF-16 without a byte order mark: "+
+			"save text in UTF-8, and convert a binary certificate or key to PEM", display.Text(name))
 	case strings.Contains(text, replacement) && !strings.Contains(saved, replacement):
 		return "", fmt.Errorf("%s has the byte order mark of UTF-16, but is not valid UTF-16: save it as text in UTF-8", display.Text(name))
 	}
