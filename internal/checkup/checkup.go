@@ -90,16 +90,15 @@ func Misconfigured(err error) check.Report {
 	}
 }
 
-var relations = map[registry.Compatibility]check.Relation{
-	registry.Unreadable:  check.RelationUnknown,
-	registry.Unknown:     check.RelationUnknown,
-	registry.Compatible:  check.RelationCompatible,
-	registry.Conflicting: check.RelationConflicting,
-}
-
 // others returns the configurations that clients have stored on the nodes. The last argument is the configuration being
 // checked.
 func others(directory *registry.Directory, registered []protocol.Registrations, own string) []check.Configuration {
+	relations := map[registry.Compatibility]check.Relation{
+		registry.Unreadable:  check.RelationUnknown,
+		registry.Unknown:     check.RelationUnknown,
+		registry.Compatible:  check.RelationCompatible,
+		registry.Conflicting: check.RelationConflicting,
+	}
 	var all []check.Configuration
 	index := make(map[string]int) // maps a configuration's text to its index in the result
 	for node, r := range registered {

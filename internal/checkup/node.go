@@ -315,7 +315,7 @@ func (c *checker) testGuard(name string) check.Ability {
 // noteGuard records the result of a test of the restart guard for a target.
 func (n *nodeResult) noteGuard(target int, a check.Ability) {
 	switch {
-	case crossSlot.MatchString(a.Why):
+	case crossSlot().MatchString(a.Why):
 		n.targets[target].untagged = true
 	case a.State != check.AbilityUnknown || n.guard.State == check.AbilityUnknown:
 		n.guard = a

@@ -69,8 +69,9 @@ func (n *nodeResult) remedy() (a advice, permanent bool) {
 	return a, permanent
 }
 
-// crossSlot matches the error code CROSSSLOT, but not a name that the server has quoted in its reply.
-var crossSlot = regexp.MustCompile(`(^|^ERR |: )CROSSSLOT\b`)
+// crossSlot matches the error code CROSSSLOT, but not a name that the server has quoted in its reply. It is a function,
+// so that a program without a check links nothing of this package.
+func crossSlot() *regexp.Regexp { return regexp.MustCompile(`(^|^ERR |: )CROSSSLOT\b`) }
 
 // An option is the name of an option of a lock.
 type option string
@@ -90,7 +91,7 @@ func (o option) remedy(why string) (a advice, permanent bool) {
 	switch {
 	case why == needsTag:
 		return advice{text: addTag + ", or " + leaveOut}, true
-	case crossSlot.MatchString(why):
+	case crossSlot().MatchString(why):
 		return advice{text: "if the client adds a prefix to keys, give the lock a name with a hash tag such as {job}"}, true
 	case why == onRing, strings.HasPrefix(why, notProvided) && strings.Contains(why, movesNames):
 		return advice{text: onePoolEach}, true

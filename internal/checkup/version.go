@@ -10,11 +10,9 @@ import (
 // A version is the major and the minor number of a server's version.
 type version [2]int
 
-// oldest contains the oldest supported version of each server.
-var oldest = map[string]version{"redis": {6, 0}, "valkey": {8, 1}}
-
 // version is a step of the check that adds a finding if the server is older than the supported versions.
 func (f *finder) version(n *nodeResult) {
+	oldest := map[string]version{"redis": {6, 0}, "valkey": {8, 1}} // the oldest supported version of each server
 	if needs := oldest[n.Server]; n.before(needs) {
 		f.add(check.SeverityWarning, n.Node, "redlatch is not tested with %s %s: upgrade to version %d.%d or later", n.Server, n.Version, needs[0], needs[1])
 	}

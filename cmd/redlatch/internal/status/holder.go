@@ -16,8 +16,8 @@ var randomValue = regexp.MustCompile(`^[A-Za-z0-9+/]{22}[A-Za-z0-9+/=]=(/retaine
 // command of release 0.1.0 has stored. A hand-written value usually names its holder in some way, so Describe shows that value.
 func Describe(value string) string {
 	switch {
-	case len(value) <= display.Limit && owner.OldValue().MatchString(value):
-		return owner.OldValue().ReplaceAllString(value, "$1, process $2 ($3...)")
+	case len(value) <= display.Limit && owner.OldValue.Regexp().MatchString(value):
+		return owner.OldValue.Regexp().ReplaceAllString(value, "$1, process $2 ($3...)")
 	case owner.Name(value) != "" || randomValue.MatchString(value):
 		return owner.Describe(value)
 	}
@@ -26,7 +26,7 @@ func Describe(value string) string {
 
 // NamesHolder reports whether the value of a key names the holder of a lock.
 func NamesHolder(value string) bool {
-	return owner.Name(value) != "" || owner.OldValue().MatchString(value)
+	return owner.Name(value) != "" || owner.OldValue.Regexp().MatchString(value)
 }
 
 // hasSign reports whether a value comes from redlatch: it has the sign, or stands for readers.
@@ -41,7 +41,7 @@ func holderOf(l survey.Lock) string {
 	if text, _ := owner.Text(l.Value); text != "" {
 		return text
 	}
-	if groups := owner.OldValue().FindStringSubmatch(l.Value); groups != nil {
+	if groups := owner.OldValue.Regexp().FindStringSubmatch(l.Value); groups != nil {
 		return groups[1] + "/" + groups[2]
 	}
 	return ""
