@@ -18,8 +18,8 @@ type Commander interface {
 	// later. Its error is a *ServerError for an error reply. Otherwise, it matches the error
 	// of ctx, ErrNoAnswer, ErrNotSent, ErrClosed or ErrClientClosed, whichever of them apply.
 	//
-	// A server that replies READONLY has become a replica. Do then closes the connection, and
-	// returns a *ServerError whose Err matches ErrClosed.
+	// If an error reply contains READONLY, even in its middle, the server has become a replica.
+	// Do then closes the connection, and returns a *ServerError whose Err matches ErrClosed.
 	Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error)
 
 	// Idle returns the number of idle connections. After ErrClosed, a Pool tries each of them.

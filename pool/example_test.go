@@ -37,7 +37,7 @@ func (d driver) Do(ctx context.Context, timeout time.Duration, args ...any) (rep
 	reply, err = send(conn, args)
 	refusal, refused := errors.AsType[*pool.ServerError](err)
 	switch {
-	case refused && strings.HasPrefix(refusal.Message, "READONLY"):
+	case refused && strings.Contains(refusal.Message, "READONLY "):
 		refusal.Err = pool.ErrClosed
 	case !refused && err != nil:
 		err = reason(ctx, fmt.Errorf("%w: %w", pool.ErrClosed, err))

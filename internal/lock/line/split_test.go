@@ -360,7 +360,9 @@ func TestEarlierSubscriptionDoesNotSlowContention(t *testing.T) {
 		old := redlatch.New(pools[0])
 		t.Cleanup(func() {
 			time.Sleep(time.Second) // until the cancelled call has left the queue
-			old.Close(context.Background())
+			ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
+			defer cancel()
+			old.Close(ctx)
 		})
 		go old.NewMutex("other").Lock(t.Context())
 		time.Sleep(50 * time.Millisecond)

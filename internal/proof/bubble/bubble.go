@@ -31,6 +31,8 @@ const maxStacks = 10
 //   - f panics, or calls runtime.Goexit.
 //   - Goroutines remain after f and its cleanup functions have returned. If t has already failed, Test reports only
 //     the earlier failure.
+//
+// The limit does not cover cleanup functions, so a cleanup that waits needs a deadline.
 func Test(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
 	var label string // of the bubble
