@@ -1,5 +1,7 @@
 package proof_test
 
+//lint:file-ignore SA1019 Valid is deprecated as in redsync, and must keep working.
+
 import (
 	"context"
 	"errors"
