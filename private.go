@@ -56,5 +56,5 @@ func (m *Mutex) canReleaseWith(option Option) bool {
 
 // refuse takes the place of an option that would keep a held lock from being released.
 func refuse(p private.Mutex) {
-	mutexOf(p).refused = badConfig("an option was applied that would keep the held lock from being released: pass that option to NewMutex")
+	mutexOf(p).refused = badConfig("Apply has refused an option that would prevent the release of the held lock: pass that option to NewMutex")
 }

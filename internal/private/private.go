@@ -26,8 +26,8 @@ type Mutex interface {
 	// Apply applies a further option, as redsync's Option.Apply does, and validates the settings again. It must not run
 	// concurrently with a method of the mutex.
 	//
-	// If the mutex holds a valid lock, an option has no effect if it changes the key or the kind of the lock, or makes every
-	// call fail. From then on, the mutex can only release its lock, and other calls return ErrConfig.
+	// While the mutex holds a valid lock, Apply refuses a nil option, another prefix, permits and readers. The mutex can
+	// still release that lock, but cannot acquire or extend a lock any more.
 	Apply(option func(Mutex))
 
 	// Valid returns nil if a quorum of the nodes has the lock's key with the holder's value. Otherwise, it returns the
