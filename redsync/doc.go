@@ -18,5 +18,6 @@
 //   - a failed call leaves no keys on the servers that it can reach;
 //   - an invalid configuration causes an error.
 //
-// docs/from-redsync.md describes the migration, and docs/limits.md lists the rare situations in which redsync does better.
+// docs/from-redsync.md describes the migration, and docs/limits.md its limits. integration/lab/limits.md lists the rare
+// situations in which redsync does better.
 package redsync

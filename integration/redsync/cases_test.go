@@ -335,8 +335,8 @@ func (r reason) sometimes() reason {
 	return r
 }
 
-// These are the reasons for all intended differences from redsync. docs/limits.md describes the differences for
-// users.
+// These are the reasons for all intended differences from redsync. docs/limits.md and integration/lab/limits.md
+// describe the differences for users.
 var (
 	noLockByExtend        = reason{text: "Extend does not acquire a lock that the mutex has never acquired or has released"}
 	noRequestIfNotHeld    = reason{text: "Extend and Unlock send nothing if the mutex holds no lock"}

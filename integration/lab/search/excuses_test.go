@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// These are parts of the entries in docs/limits.md.
+// These are parts of the entries in integration/lab/limits.md.
 const (
 	distant     = "**An overloaded lock has several servers or long turns.** A handoff then takes up to two round trips"
 	longWork    = "The work takes half of a request's time limit or more"
@@ -43,7 +43,7 @@ const (
 		" hold=2.5x|patience=,100ms|expiry=,30s"
 )
 
-// An excuse accepts a loss of the drop-in against redsync that docs/limits.md states.
+// An excuse accepts a loss of the drop-in against redsync that integration/lab/limits.md states.
 type excuse struct {
 	allowance
 	sample sample // justifies the ceiling; zero for a cost

@@ -41,7 +41,7 @@ type acceptedLoss struct {
 	cells     string // a regular expression for their names
 	measure   *measure
 	ceiling   float64 // for the difference between the two figures
-	statement string  // a part of the entry in docs/limits.md that states the loss
+	statement string  // a part of the entry in integration/lab/limits.md that states the loss
 }
 
 // worseIn returns the comparisons in which the working tree is worse, both at the first look and in a replay.

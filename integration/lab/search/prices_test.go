@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// prices lists the losses that docs/limits.md states, by the release against which they were measured. A loss needs a
+// prices lists the losses that integration/lab/limits.md states, by the release against which they were measured. A loss needs a
 // measurement against both judges, and may affect an ordinary program only if redsync has the same loss.
 //
 // Only the last release has prices, so delete them when you replace the release in .ci/releases.
@@ -15,7 +15,7 @@ var prices = map[string][]allowance{}
 // withoutPause lists the judges that do not pause after a restart or a failover.
 var withoutPause = []string{"redsync", "0.9.0"}
 
-// These are parts of the entries in docs/limits.md.
+// These are parts of the entries in integration/lab/limits.md.
 const (
 	restartPause  = "A client cannot know that the snapshot is complete, so it pauses"
 	failoverPause = "The calls that can outwait the pause still do so"

@@ -17,14 +17,14 @@ func TestExcusesNameTheirStatementsAndKnobs(t *testing.T) {
 	}
 }
 
-// checkStatement fails the test unless the page of limits contains the statement, which can span lines there.
+// checkStatement fails the test unless the page of rare limits contains the statement, which can span lines there.
 func checkStatement(t *testing.T, statement string) {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(repository, "docs/limits.md"))
+	page, err := os.ReadFile(filepath.Join(repository, "integration/lab/limits.md"))
 	must(t, err)
 	text := strings.Join(strings.Fields(string(page)), " ")
 	if statement == "" || !strings.Contains(text, statement) {
-		t.Errorf("docs/limits.md does not state %q", statement)
+		t.Errorf("integration/lab/limits.md does not state %q", statement)
 	}
 }
 

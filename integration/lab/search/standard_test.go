@@ -35,7 +35,7 @@ type allowance struct {
 
 	ceiling margin
 
-	statement string // a part of the entry in docs/limits.md that states the loss
+	statement string // a part of the entry in integration/lab/limits.md that states the loss
 }
 
 func newStandard(name string) *standard {

@@ -17,7 +17,7 @@ const (
 	maxDropInPatience = 30 * time.Second
 )
 
-// oneValuePatience is what the drop-in's WithGenValueFunc adds to the wait of a Lock: see docs/limits.md.
+// oneValuePatience is what the drop-in's WithGenValueFunc adds to the wait of a Lock: see integration/lab/limits.md.
 const oneValuePatience = 10 * time.Second
 
 // longestWait returns how long a call of a patient client may wait for a node.

@@ -11,7 +11,8 @@ import (
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 )
 
-// These tests check conditions and limits that docs/reference.md, docs/limits.md and the package documentation state.
+// These tests check conditions and limits that docs/reference.md, docs/limits.md, integration/lab/limits.md and the
+// package documentation state.
 
 // The holder has won the nodes 0 and 1. Only the top-up gives it node 2 as well.
 func TestBareMajorityNeedsItsServersUntilTheTopUp(t *testing.T) {
