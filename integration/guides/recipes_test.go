@@ -144,10 +144,11 @@ func TestServiceRecipe(t *testing.T) {
 			defer answer.Body.Close()
 			return answer.StatusCode == http.StatusOK
 		})
-		expect.Eventually(t, "a leader", func() bool { return admin.KeyCount(nodes...) == 1 })
+		expect.Eventually(t, "a leader", func() bool { return admin.Do(t, nodes[0], "EXISTS", "lock:leader") == int64(1) })
 		if err := errors.Join(cmd.Process.Signal(syscall.SIGTERM), cmd.Wait()); err != nil {
 			t.Error(err)
 		}
+		admin.Do(t, nodes[0], "DEL", "lock:nightly") // in the hours after the job is due, a new replica runs it, and retains its lock
 		expect.NothingLeft(t, nodes)
 	})
 }

@@ -6,8 +6,6 @@ import (
 	"log"
 	"log/slog"
 	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -26,26 +24,9 @@ func SetUp(address string) *redlatch.Locker {
 	)
 }
 
-// EveryTenMinutes calls CleanUp whenever the clock shows a multiple of ten minutes, until ctx ends.
-func EveryTenMinutes(ctx context.Context, locker *redlatch.Locker, job func(context.Context) error) {
-	for {
-		next := time.Now().Truncate(10 * time.Minute).Add(10 * time.Minute)
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(time.Until(next)):
-		}
-		go func() { // a call that stands by must not miss the next tick
-			if err := CleanUp(ctx, locker, job); err != nil {
-				log.Print("the clean-up has not finished: ", err)
-			}
-		}()
-	}
-}
-
 // LeadScheduler runs schedule in one replica at a time.
 func LeadScheduler(ctx context.Context, locker *redlatch.Locker, schedule func(context.Context) error) error {
-	return locker.Lead(ctx, "scheduler", schedule, redlatch.WithOwner("10.0.0.7:8080"))
+	return locker.Lead(ctx, "scheduler", schedule)
 }
 
 // ReportWithLimits writes a report that must not hang.
@@ -53,16 +34,12 @@ func ReportWithLimits(ctx context.Context, locker *redlatch.Locker, writeReport 
 	return locker.Do(ctx, "nightly-report", writeReport, redlatch.WithMaxHold(time.Hour))
 }
 
-// UntilStopped writes a report, and stops when the process receives SIGTERM.
-func UntilStopped(locker *redlatch.Locker, writeReport func(context.Context) error) error {
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-	defer stop()
-	err := locker.Do(ctx, "nightly-report", writeReport)
-
-	closing, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-	defer cancel()
-	locker.Close(closing) // waits until the servers have confirmed all releases
-	return err
+// WriteWithToken passes the fencing token of the lock to write.
+func WriteWithToken(ctx context.Context, locker *redlatch.Locker, write func(ctx context.Context, token uint64) error) error {
+	return locker.Do(ctx, "lock:accounts", func(ctx context.Context) error {
+		token := redlatch.FenceOf(ctx, "lock:accounts")
+		return write(ctx, token) // must fail if the database has seen a greater token
+	}, redlatch.WithFence())
 }
 
 // LockBoth moves money while it holds the locks of both accounts.

@@ -3,9 +3,8 @@ package recipes
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,7 +23,6 @@ func TestWorkRunsUnderItsLock(t *testing.T) {
 	for name, run := range map[string]func(*redlatch.Locker, task) error{
 		"lock:cart:7":        func(l *redlatch.Locker, work task) error { return LockAndUnlock(ctx, l, work) },
 		"lock:repository:42": func(l *redlatch.Locker, work task) error { return HoldAndRelease(ctx, l, work) },
-		"nightly-report":     UntilStopped,
 		"lock:account:3":     func(l *redlatch.Locker, work task) error { return LockBoth(ctx, l, "7", "3", work) },
 		"export":             func(l *redlatch.Locker, work task) error { return LimitExports(ctx, l, work) },
 		"lock:catalog":       func(l *redlatch.Locker, work task) error { return ReadTogether(ctx, l, work) },
@@ -53,23 +51,62 @@ func TestSetUp(t *testing.T) {
 	}
 }
 
-// Replicas that have started at different times run the job once in each period.
-func TestEveryTenMinutes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithTimeout(t.Context(), 35*time.Minute) // virtual time begins at midnight
-		defer cancel()
-		server := memory.New()
-		var runs atomic.Int32
-		var replicas sync.WaitGroup
-		for range 3 {
-			replicas.Go(func() {
-				EveryTenMinutes(ctx, redlatch.New(server), func(context.Context) error { runs.Add(1); return nil })
+// A wait limit from With ends the call of a follower, unless that call lifts the limit. It does not end a standby of Once.
+func TestWaitLimitOfTheLocker(t *testing.T) {
+	const limit, term = 5 * time.Second, time.Minute
+	for name, test := range map[string]struct {
+		call func(context.Context, *redlatch.Locker, task) error
+		want error
+	}{
+		"Lead": {LeadScheduler, redlatch.ErrTaken},
+		"Lead without the limit": {func(ctx context.Context, l *redlatch.Locker, work task) error {
+			return l.Lead(ctx, "scheduler", work, redlatch.WithMaxWait(math.MaxInt64))
+		}, nil},
+		"Once": {func(ctx context.Context, l *redlatch.Locker, work task) error {
+			_, err := l.Once(ctx, "scheduler", time.Hour, work)
+			return err
+		}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := memory.New()
+				leader, err := redlatch.New(server).Hold(t.Context(), "scheduler")
+				if err != nil {
+					t.Fatal(err)
+				}
+				time.AfterFunc(term, func() { leader.Release() })
+				defer time.Sleep(2 * term)
+
+				limited, ran := redlatch.New(server).With(redlatch.WithMaxWait(limit)), false
+				err = test.call(t.Context(), limited, func(context.Context) error { ran = true; return nil })
+				if !errors.Is(err, test.want) || ran != (test.want == nil) {
+					t.Errorf("got %v, and the work has run: %t, want %v", err, ran, test.want)
+				}
 			})
-			time.Sleep(3 * time.Minute)
+		})
+	}
+}
+
+// Tokens rise from holder to holder. In a nested call, FenceOf finds the token of the outer lock, and FromContext does not.
+func TestWriteWithToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		locker := redlatch.New(memory.New())
+		var tokens []uint64
+		write := func(ctx context.Context, token uint64) error {
+			tokens = append(tokens, token)
+			return locker.Do(ctx, "lock:audit", func(ctx context.Context) error {
+				outer, inner := redlatch.FenceOf(ctx, "lock:accounts"), redlatch.FromContext(ctx).Fence()
+				if outer != token || inner != 0 {
+					t.Errorf("got the tokens %d and %d in a nested call, want %d and 0", outer, inner, token)
+				}
+				return nil
+			})
 		}
-		replicas.Wait()
-		if runs.Load() != 3 {
-			t.Errorf("the job has run %d times, want 3", runs.Load())
+		if err := errors.Join(WriteWithToken(t.Context(), locker, write), WriteWithToken(t.Context(), locker, write)); err != nil {
+			t.Fatal(err)
+		}
+		if len(tokens) != 2 || tokens[0] == 0 || tokens[1] <= tokens[0] {
+			t.Errorf("got the tokens %v, want two that rise", tokens)
 		}
 	})
 }
@@ -105,7 +142,8 @@ func TestFollowersFindTheLeader(t *testing.T) {
 		server := memory.New()
 		follower := redlatch.New(server)
 		var found []string
-		err := LeadScheduler(t.Context(), redlatch.New(server), func(ctx context.Context) error {
+		leader := redlatch.New(server).With(redlatch.WithOwner("10.0.0.7:8080"))
+		err := LeadScheduler(t.Context(), leader, func(ctx context.Context) error {
 			FindLeader(ctx, follower, func(address string) { found = append(found, address) })
 			ctx, stop := context.WithCancel(ctx)
 			defer stop()

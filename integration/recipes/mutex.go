@@ -7,25 +7,12 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
 )
 
-// LockOnOneServer places an order between Lock and Unlock.
-func LockOnOneServer(ctx context.Context, client *redis.Client, placeOrder func(context.Context) error) error {
-	pools := []pool.Pool{goredis.NewPool(client)} // one server
-	mutex := redlatch.New(pools...).NewMutex("lock:cart:7")
-	if err := mutex.Lock(ctx); err != nil { // waits until the lock is free, or ctx ends
-		return err
-	}
-	defer mutex.Unlock(ctx)
-	return placeOrder(ctx) // the lock is renewed until Unlock
-}
-
 // LockerOnThreeServers returns a Locker that runs Redlock.
 func LockerOnThreeServers(a, b, c *redis.Client) *redlatch.Locker {
-	pools := []pool.Pool{goredis.NewPool(a), goredis.NewPool(b), goredis.NewPool(c)} // any two servers grant a lock
-	return redlatch.New(pools...)
+	return redlatch.New(goredis.NewPool(a), goredis.NewPool(b), goredis.NewPool(c)) // any two servers grant a lock
 }
 
 // LockAndUnlock places an order under a Mutex.

@@ -21,17 +21,6 @@ func startServer(t *testing.T) (*miniredis.Miniredis, *redis.Client) {
 	return server, client
 }
 
-func TestLockOnOneServer(t *testing.T) {
-	server, client := startServer(t)
-	err := LockOnOneServer(t.Context(), client, func(context.Context) error {
-		_, err := server.Get("lock:cart:7")
-		return err
-	})
-	if err != nil {
-		t.Error(err)
-	}
-}
-
 func TestThreeServersSurviveOneFailure(t *testing.T) {
 	failing, a := startServer(t)
 	_, b := startServer(t)

@@ -1,4 +1,4 @@
-// Command service runs in several replicas. All answer requests, one runs a job each minute, and one is the leader.
+// Command service runs in several replicas. All answer requests, one runs the nightly job, and one is the leader.
 package main
 
 import (
@@ -19,7 +19,7 @@ import (
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer stop()
 	client := redis.NewClient(&redis.Options{Addr: os.Getenv("REDIS")})
 	locker := redlatch.New(goredis.NewPool(client)).With(redlatch.WithHooks(redlatch.LogTo(slog.Default())))
@@ -41,25 +41,16 @@ func main() {
 		}
 	}()
 
-	go func() { // all replicas try at each full minute, and one cleans up
-		for ctx.Err() == nil {
-			time.Sleep(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute)))
-			go func() {
-				_, err := locker.Once(ctx, "lock:clean-up", 30*time.Second, cleanUp, redlatch.WithMaxWait(time.Minute))
-				if err != nil {
-					log.Print("the clean-up has not finished: ", err)
-				}
-			}()
-		}
-	}()
+	go nightly(ctx, locker, cleanUp) // one replica cleans up
 
 	err := locker.Lead(ctx, "lock:leader", lead) // one replica is the leader
 	stopped := ctx.Err() != nil && errors.Is(err, ctx.Err())
+	stop() // stops the job, even if Lead has returned without a signal
 
 	closing, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	server.Shutdown(closing) // waits until the requests are finished
-	locker.Close(closing)    // waits until the servers have confirmed all releases
+	locker.Close(closing)    // waits until the job has stopped, and all locks are released
 	if err != nil && !stopped {
 		log.Fatal("leading has failed: ", err)
 	}
