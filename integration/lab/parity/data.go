@@ -18,6 +18,7 @@ var columns = []struct {
 	{"crashed_processes", func(f figures) string { return fmt.Sprint(f.crashes) }},
 	{"second_holders", func(f figures) string { return fmt.Sprint(f.secondHolders) }},
 	{"failed_calls", func(f figures) string { return fmt.Sprint(f.failed) }},
+	{"failed_at_wait_limit", func(f figures) string { return fmt.Sprint(f.unserved) }},
 	{"lost_locks", func(f figures) string { return fmt.Sprint(f.lost) }},
 	{"turns", func(f figures) string { return fmt.Sprint(f.turns) }},
 	{"finished_in_time", func(f figures) string { return fmt.Sprint(f.inTime) }},

@@ -14,7 +14,7 @@ func page(rows []row, about string) report.Page {
 		Title: "Comparison with redsync",
 		Introduction: "redsync, redlatch's [drop-in](../from-redsync.md) and `Do` run side by side on real servers. A situation combines a\n" +
 			"deployment, a client, a load and an event, such as a crash. The [benchmarks](results.md) compare the speed.",
-		Summary:     report.Paragraphs(verdicts(rows), totals(rows), totalsNote, failuresByDeployment(rows)),
+		Summary:     report.Paragraphs(verdicts(rows), totals(rows), totalsNote, failuresByDeployment(rows), standbySection(rows)),
 		LossesTitle: "Where redlatch is worse",
 		LossesNote:  "Each row counts situations. The runs do not show the causes.",
 		Losses:      losses(rows),
@@ -53,16 +53,22 @@ func verdicts(rows []row) string {
 // serious reports whether a fault exceeds the noise, and concerns another figure than the connections.
 func (f fault) serious() bool { return !f.noise && f.concern < peakConnections }
 
-func withoutDeadlines(s situation) bool { return !s.Load.hasDeadlines() }
+// withoutDeadlines reports whether no call of a situation has a deadline.
+func withoutDeadlines(s situation) bool { return !s.Load.hasDeadlines() && s.Load != longHolds }
 
 // saturating reports whether the processes ask for one lock in a loop. Calls of redsync can then fail without any fault.
 func saturating(s situation) bool { return s.Load == saturated || s.Load.onRedsync() > 0 }
 
-var faultEvents = []event{stall, longStall, dropped, failover, crash, hungMaster}
+var faultEvents = []event{stall, longStall, dropped, failover, crash, hungMaster, aofRestart, snapshotRestart}
 
 // faulty reports whether a server or its connections fail, under a load that does not itself make calls fail.
 func faulty(s situation) bool {
 	return withoutDeadlines(s) && !saturating(s) && slices.Contains(faultEvents, s.Event)
+}
+
+// replacesMaster reports whether a situation is faulty, and its event can cause the default pause.
+func replacesMaster(s situation) bool {
+	return faulty(s) && (s.Event.endsMaster() || s.Event == failover)
 }
 
 func healthy(s situation) bool { return withoutDeadlines(s) && !saturating(s) && !faulty(s) }
@@ -92,7 +98,9 @@ func totals(rows []row) string {
 	}
 	add("calls under faults", faulty, callsOf)
 	add("failed calls under faults", faulty, failuresOf)
-	add(fmt.Sprint("situations with such failures, of ", len(filter(rows, faulty))), faulty, func(f figures) int { return min(1, f.failed) })
+	add("of these, cancelled at the limit of the wait", faulty, func(f figures) int { return f.unserved })
+	add("failed calls in runs with a crash or a failover", replacesMaster, failuresOf)
+	add(fmt.Sprint("situations with failures under faults, of ", len(filter(rows, faulty))), faulty, func(f figures) int { return min(1, f.failed) })
 	add("failed calls without faults", healthy, failuresOf)
 	add("failed calls on saturated locks", saturating, failuresOf)
 	add("second holders", withoutDeadlines, func(f figures) int { return f.secondHolders })
@@ -105,7 +113,11 @@ func totals(rows []row) string {
 const totalsNote = `Faults are stalls, dropped connections, failovers and crashes. Callers of saturated locks can time out
 without any fault. GETs stand for the program's other commands. A second holder acquires a held lock,
 which the first holder has then lost. After work that ended in time, a late or unconfirmed release is a failed call.
-The [restart guard](../operating.md#choosing-a-protection) is off, and crashed servers lose their data.`
+
+Redlatch has its [default pause](../operating.md#the-default-pause), and crashed servers lose their data. These calls have no
+deadline, so they wait for that pause: 8 s after a restart, and 9 s after a failover. The benchmark cancels a call after
+6 s, or 11 s over TLS, and counts it as failed. Most loads end before the pause does, so the sums describe the first
+seconds of a fault. They omit the [long work](#long-work-across-a-restart-or-a-failover) below.`
 
 // failuresByDeployment splits the calls that fail under faults, because most of them belong to a few deployments.
 func failuresByDeployment(rows []row) string {
@@ -134,19 +146,21 @@ func readmeRows(rows []row) []report.Headline {
 		Redlatch: report.Ratio(report.Quantile(ratios, 0.5)) + " × / " + report.Ratio(report.Quantile(ratios, 1)) + " ×",
 		Redsync:  "1 ×",
 	}
-	return append(failuresRows(rows, do), connections)
+	return slices.Concat(failuresRows(rows, do), []report.Headline{connections}, standbyHeadlines(rows, do))
 }
 
 // guideRows returns this benchmark's rows of the migration guide.
-func guideRows(rows []row) []report.Headline { return failuresRows(rows, dropIn) }
+func guideRows(rows []row) []report.Headline {
+	return slices.Concat(failuresRows(rows, dropIn), standbyHeadlines(rows, dropIn))
+}
 
-// failuresRows shows the shares of calls that fail under faults, for one use of redlatch and for redsync.
+// failuresRows shows the shares of calls that fail or are cancelled under faults, for one use of redlatch and for redsync.
 func failuresRows(rows []row, own contender) []report.Headline {
 	headline := func(where string, faults []row) report.Headline {
 		failed := func(c contender) string {
 			return report.Number(100*total(faults, c, failuresOf)/total(faults, c, callsOf)) + " %"
 		}
-		return report.Headline{What: "calls that fail during faults, " + where, Redlatch: failed(own), Redsync: failed(original)}
+		return report.Headline{What: "calls that fail or time out during faults, " + where, Redlatch: failed(own), Redsync: failed(original)}
 	}
 	return []report.Headline{
 		headline("one server", faultsOn(rows, oneServer, noChannels, distantTLS)),

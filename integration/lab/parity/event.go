@@ -26,6 +26,9 @@ const (
 
 // prepare does the work that the event needs before the load starts.
 func (s *site) prepare() error {
+	if s.situation.restarts() {
+		return prepareRestart(s.masters[0], s.situation.Event)
+	}
 	if s.situation.Event != movingSlot {
 		return nil
 	}
@@ -37,6 +40,9 @@ func (s *site) prepare() error {
 // cause causes the event, and returns when the event is over. It returns an error if the event had no effect.
 func (s *site) cause(ctx context.Context, teams []*team) error {
 	first := s.masters[0]
+	if s.situation.restarts() {
+		return restart(first, s.situation.Event)
+	}
 	switch s.situation.Event {
 	case stall:
 		return freeze(first, stallTime)
@@ -52,10 +58,7 @@ func (s *site) cause(ctx context.Context, teams []*team) error {
 		if err := first.Kill(); err != nil {
 			return err
 		}
-		if s.replica != nil {
-			return awaitRole(s.replica, "master")
-		}
-		return first.Start()
+		return awaitRole(s.replica, "master")
 	case hungMaster:
 		if err := first.Pause(); err != nil {
 			return err

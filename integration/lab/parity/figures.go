@@ -20,6 +20,7 @@ type figures struct {
 	secondHolders int
 	calls         int
 	failed        int
+	unserved      int // failed calls that were still waiting for their lock at the benchmark's limit
 	lost          int
 	turns         int
 	inTime        int // requests whose work ended in the counted span, and before their deadlines
@@ -74,6 +75,19 @@ func evaluate(logs []Log, permits int, counted span, deadline time.Duration) fig
 		f.handoffs = append(f.handoffs, handoffTimes(calls)...)
 	}
 	return f
+}
+
+// unservedCalls counts the calls that did not acquire their lock, and waited for at least the given limit.
+func unservedCalls(logs []Log, limit time.Duration) (n int) {
+	for _, log := range logs {
+		for _, c := range log.Calls {
+			waited := c.Answered == 0 || c.Answered-c.Called >= limit
+			if waited && !c.Held && !c.Staged {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 // addCall counts a call of the load. A call with an error is either a lost lock or a failed call.
@@ -151,6 +165,7 @@ func (f figures) plus(g figures) figures {
 		secondHolders: f.secondHolders + g.secondHolders,
 		calls:         f.calls + g.calls,
 		failed:        f.failed + g.failed,
+		unserved:      f.unserved + g.unserved,
 		lost:          f.lost + g.lost,
 		turns:         f.turns + g.turns,
 		inTime:        f.inTime + g.inTime,

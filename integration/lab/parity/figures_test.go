@@ -120,3 +120,16 @@ func callerWith(validity time.Duration, do peer.Do) *workload.Caller {
 	until := func(context.Context) time.Time { return time.Now().Add(validity) }
 	return &workload.Caller{Do: do, Nodes: 1, Until: until, Name: Config{Tags: []string{"a"}}.name, MaxWait: time.Hour}
 }
+
+func TestUnservedCalls(t *testing.T) {
+	calls := []workload.Call{
+		{Called: 1, Answered: 11}, // cancelled at the limit
+		{Called: 1},               // has never returned
+		{Called: 1, Answered: 5},  // has failed by itself
+		{Called: 1, Answered: 11, Staged: true},
+		held(0, 1, 11, 20),
+	}
+	if got := unservedCalls([]Log{{Calls: calls}}, 10); got != 2 {
+		t.Errorf("got %d, want 2", got)
+	}
+}

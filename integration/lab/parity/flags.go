@@ -34,9 +34,9 @@ func (s settings) durationOf(one situation) time.Duration { return cmp.Or(s.dura
 const usage = `Usage: parity [flags] [DEPLOYMENT/CLIENT/LOAD/EVENT ...]
 
 parity runs redsync, the drop-in and Do side by side, on Redis servers that it starts in Docker containers. Without
-arguments, it runs situations that contain every pair of values, and loads with deadlines. An argument names other
-situations, such as cluster/rueidis/saturated/none. Each part of an argument can list several values, separated by
-commas, or be "all".
+arguments, it runs situations that contain every pair of values, long holds across restarts and a failover, and loads
+with deadlines. An argument names other situations, such as cluster/rueidis/saturated/none. Each part of an argument can
+list several values, separated by commas, or be "all".
 Figures appear in the order redsync/drop-in/Do. The file integration/lab/parity/method.md defines them, and these values:
 
   deployments  %s
@@ -56,7 +56,7 @@ func parse(args []string, w io.Writer) (settings, error) {
 		only, err = regexp.Compile(text)
 		return err
 	})
-	flags.DurationVar(&s.duration, "for", 0, "the `duration` of each load, instead of 5 to 10 s")
+	flags.DurationVar(&s.duration, "for", 0, "the `duration` of each load, instead of 5 to 30 s")
 	flags.BoolVar(&s.once, "once", false, "do not repeat situations that look worse")
 	flags.BoolVar(&s.render, "render", false, "measure nothing, and write the page from the raw data of the last full run")
 	flags.StringVar(&s.data, "data", "bin", "the `directory` for the raw data: "+fullRecord+" of a full run, "+partialRecord+" of other runs")
@@ -72,7 +72,7 @@ func parse(args []string, w io.Writer) (settings, error) {
 		return s, err
 	}
 	s.full = flags.NArg() == 0 && only == nil && s.duration == 0 && !s.once
-	rows := slices.Concat(allRows(), deadlineRows())
+	rows := slices.Concat(standbyRows, allRows(), deadlineRows())
 	var err error
 	if s.situations, err = choose(rows, flags.Args(), only); err == nil && s.duration < 0 {
 		err = errors.New("the duration is negative: use a value such as 10s")

@@ -92,6 +92,8 @@ func (l load) plans(d deployment, duration time.Duration) []workload.Plan {
 		return []workload.Plan{freePlan(freeInterval, duration)}
 	case idlePool:
 		return []workload.Plan{freePlan(idleInterval, duration)}
+	case longHolds:
+		return longPlans(duration)
 	case handoffs:
 		return []workload.Plan{{Hold: handoffHold, Pause: handoffPause}, {Hold: handoffHold, Pause: handoffPause}}
 	case saturated, halfRedsync, sixRedsync:
@@ -112,9 +114,19 @@ func freePlan(interval, duration time.Duration) workload.Plan {
 // onRedsync returns how many processes of each contender use redsync instead.
 func (l load) onRedsync() int { return map[load]int{halfRedsync: processes / 2, sixRedsync: 6}[l] }
 
+// eventTime returns when the event begins, from the start of a load with the given duration.
+func (l load) eventTime(duration time.Duration) time.Duration {
+	if l == longHolds {
+		return longEventAt
+	}
+	return min(eventAt, duration/3)
+}
+
 // duration returns how long the load of a situation lasts by default.
 func (s situation) duration() time.Duration {
 	switch {
+	case s.Load == longHolds:
+		return longDuration
 	case s.Load == sixRedsync || s.Load.hasDeadlines():
 		return 10 * time.Second
 	case s.Deployment == distantTLS && steadyShares[s.Load] > 0 && s.Event == noEvent: // the p99 wait needs more calls

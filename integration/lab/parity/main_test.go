@@ -7,22 +7,24 @@ import (
 )
 
 func TestParse(t *testing.T) {
-	all := len(allRows()) + len(deadlineRows())
+	all := len(standbyRows) + len(allRows()) + len(deadlineRows())
 	for args, want := range map[string]struct {
 		situations int
 		full       bool
 	}{
-		"-v":                               {all, true},
-		"-once":                            {all, false},
-		"-for 1s":                          {all, false},
-		"-render -docs docs":               {all, true},
-		"-only deadlines|permits":          {len(deadlineRows()), false},
-		"-only handoffs":                   {2, false},
-		"cluster/all/saturated/none":       {len(clients) - 1, false},
-		"acl,cluster/hooked/all/crash":     {2 * len(allLoads), false},
-		"acl/hooked/free-names/long-stall": {1, false},
-		"all/hooked/handoffs/moving-slot":  {1, false},
-		"all/hooked/handoffs/hung-master":  {2, false},
+		"-v":                                     {all, true},
+		"-once":                                  {all, false},
+		"-for 1s":                                {all, false},
+		"-render -docs docs":                     {all, true},
+		"-only deadlines|permits":                {len(deadlineRows()), false},
+		"-only long-holds":                       {4, false},
+		"all/hooked/long-holds/restart-from-aof": {4, false},
+		"-only handoffs":                         {2, false},
+		"cluster/all/saturated/none":             {len(clients) - 1, false},
+		"acl,cluster/hooked/all/crash":           {2 * len(allLoads), false},
+		"acl/hooked/free-names/long-stall":       {1, false},
+		"all/hooked/handoffs/moving-slot":        {1, false},
+		"all/hooked/handoffs/hung-master":        {2, false},
 	} {
 		s, err := parse(strings.Fields(args), io.Discard)
 		if err != nil || len(s.situations) != want.situations || s.full != want.full {

@@ -16,7 +16,10 @@ const (
 // idle reports whether the processes of a situation wait for the network most of the time.
 func (s situation) idle() bool { return s.Deployment == distantTLS && s.Load != manyNames }
 
-// measure plays each situation. It then plays the situations again that have failed or are worse.
+// doubtful reports whether a second run should confirm the verdict. With long holds, the pause fails calls in every run.
+func (r row) doubtful() bool { return r.verdict() == worse && r.Load != longHolds }
+
+// measure plays each situation. It then plays the situations again that have failed or are doubtful.
 func measure(ctx context.Context, s settings, play func(situation) (run, error)) []row {
 	began := time.Now()
 	rows := make([]row, len(s.situations))
@@ -63,7 +66,7 @@ func measure(ctx context.Context, s settings, play func(situation) (run, error))
 	pass(row.missing, "")
 	if !s.once {
 		pass(row.missing, "again: ")
-		pass(func(r row) bool { return r.verdict() == worse }, "again: ")
+		pass(row.doubtful, "again: ")
 	}
 	return rows
 }

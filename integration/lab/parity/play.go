@@ -37,7 +37,7 @@ func play(ctx context.Context, engine *servers.Engine, s situation, duration tim
 		return r, err
 	}
 	plans := s.Load.plans(s.Deployment, duration)
-	teams, err := startTeams(ctx, site, len(plans))
+	teams, err := startTeams(ctx, site, len(plans), duration)
 	if err != nil {
 		return r, err
 	}
@@ -66,14 +66,16 @@ func play(ctx context.Context, engine *servers.Engine, s situation, duration tim
 		return nil
 	})
 	counted := span{whole.from + demands[s.Load].WarmUp(), whole.to}
+	var during span // the event
 	group.Go(func() error {
-		workload.SleepUntil(start + min(eventAt, duration/3))
-		began := soak.Clock()
+		workload.SleepUntil(start + s.Load.eventTime(duration))
+		during.from = soak.Clock()
 		if err := site.cause(ctx, teams); err != nil {
 			return fmt.Errorf("%s: %w", s.Event, err)
 		}
+		during.to = soak.Clock()
 		if s.Event == movingSlot {
-			counted = span{began, min(soak.Clock(), whole.to)}
+			counted = span{during.from, min(during.to, whole.to)}
 		}
 		return nil
 	})
@@ -92,16 +94,21 @@ func play(ctx context.Context, engine *servers.Engine, s situation, duration tim
 	}
 	seen.From, seen.To = counted.from, counted.to
 	seen.Allowance = (len(plans) - s.Load.onRedsync()) * len(site.masters)
+	if s.Load == longHolds {
+		if err := seen.validateLongHolds(during); err != nil {
+			return r, err
+		}
+	}
 	return seen.evaluate(s), ctx.Err()
 }
 
 // startTeams starts n processes for each contender, and the victims. It returns when all processes are connected.
-func startTeams(ctx context.Context, s *site, n int) ([]*team, error) {
+func startTeams(ctx context.Context, s *site, n int, duration time.Duration) ([]*team, error) {
 	var group errgroup.Group
 	start := func(ctx context.Context, team, library contender, p **process.Process) {
 		group.Go(func() (err error) {
 			if *p, err = process.Start(ctx); err == nil {
-				_, err = process.Call[None](*p, "Open", Config{s.situation, s.access, library, team, s.tags()})
+				_, err = process.Call[None](*p, "Open", Config{s.situation, s.access, library, team, s.tags(), duration})
 			}
 			if err != nil {
 				err = fmt.Errorf("a process of %s: %w", library, err)

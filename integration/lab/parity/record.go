@@ -66,6 +66,7 @@ func (o observation) evaluate(s situation) run {
 	r.capacity = m.Capacity(s.Deployment.roundTrip()) * (o.To - o.From).Seconds()
 	for c, logs := range o.Logs {
 		r.figures[c] = evaluate(logs, max(1, m.Permits), span{o.From, o.To}, o.Deadline)
+		r.figures[c].unserved = unservedCalls(logs, s.Deployment.maxWait())
 	}
 	return r
 }

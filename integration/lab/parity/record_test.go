@@ -21,7 +21,7 @@ func observedRows() (rows []row) {
 		o.Logs[c] = []Log{{Calls: []workload.Call{held(0, 1, 10, 50)}, Gets: []Get{unanswered}, Connections: Connections{Peak: 3}}}
 	}
 	o.Logs[do] = append(o.Logs[do], Log{Calls: []workload.Call{held(0, 1, 20, 30)}})
-	for _, s := range slices.Concat(allRows(), deadlineRows()) {
+	for _, s := range slices.Concat(allRows(), standbyRows, deadlineRows()) {
 		rows = append(rows, row{situation: s, runs: []run{o.evaluate(s)}})
 	}
 	rows[0].runs, rows[0].err = nil, errors.New("no server")

@@ -31,4 +31,11 @@ var (
 
 	// These rows show how a stall affects the connections. They contribute no pairs.
 	stallRows = []situation{longStallRow, idlePoolRow}
+
+	// These rows show what the default pause prevents, and what it costs.
+	aofRow      = situation{oneServer, goRedis9, longHolds, aofRestart}
+	snapshotRow = situation{oneServer, goRedis9, longHolds, snapshotRestart}
+	emptyRow    = situation{oneServer, goRedis9, longHolds, crash}
+	failoverRow = situation{sentinel, goRedis9, longHolds, failover}
+	standbyRows = []situation{emptyRow, snapshotRow, aofRow, failoverRow}
 )

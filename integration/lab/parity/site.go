@@ -64,6 +64,9 @@ func (s *site) open(engine *servers.Engine) error {
 			return err
 		}
 	}
+	if s.situation.Event == aofRestart {
+		settings.Config += "\nappendonly yes"
+	}
 	if e := s.situation.Event; e == failover || d == sentinel || e.endsMaster() && d == cluster {
 		replicas = 1
 	}

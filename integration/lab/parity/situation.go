@@ -54,6 +54,7 @@ const (
 	handoffs   load = "handoffs"
 	freeNames  load = "free-names"
 	idlePool   load = "idle-pool"
+	longHolds  load = "long-holds"
 
 	// The requests of these loads have deadlines. The number is the percentage of the capacity.
 	deadlines50   load = "deadlines-50"
@@ -78,9 +79,14 @@ const (
 	movingSlot    event = "moving-slot"
 	killedWaiters event = "killed-waiters"
 
-	// Only a fixed row uses this event.
-	longStall event = "long-stall"
+	// Only fixed rows use these events.
+	longStall       event = "long-stall"
+	aofRestart      event = "restart-from-aof"
+	snapshotRestart event = "restart-from-snapshot"
 )
+
+// loadsData reports whether the first master restarts, and loads a file.
+func (e event) loadsData() bool { return e == aofRestart || e == snapshotRestart }
 
 // endsMaster reports whether the first master stops answering until it is replaced or restarted.
 func (e event) endsMaster() bool { return e == crash || e == hungMaster }
@@ -97,8 +103,8 @@ var deadlineLoads = []load{deadlines50, deadlines80, deadlines150, deadlines200,
 
 // These lists also contain the values that only fixed rows use.
 var (
-	allLoads  = slices.Concat(loads, []load{sixRedsync, handoffs, freeNames, idlePool}, deadlineLoads)
-	allEvents = append(slices.Clone(events), longStall)
+	allLoads  = slices.Concat(loads, []load{sixRedsync, handoffs, freeNames, idlePool, longHolds}, deadlineLoads)
+	allEvents = append(slices.Clone(events), longStall, aofRestart, snapshotRestart)
 )
 
 // A situation has one value of each dimension.
@@ -115,6 +121,11 @@ func (s situation) values() []string {
 
 func (s situation) String() string { return strings.Join(s.values(), "/") }
 
+// restarts reports whether the first master is killed and started again.
+func (s situation) restarts() bool {
+	return s.Event.loadsData() || s.Event == crash && !s.Deployment.promotes()
+}
+
 // exclusions contains the rules for situations that cannot exist.
 var exclusions = []struct {
 	reason  string
@@ -123,6 +134,7 @@ var exclusions = []struct {
 	{"redigo has no client for a Cluster", func(s situation) bool { return s.Client == redigoPool && s.Deployment == cluster }},
 	{"only a Cluster has slots", func(s situation) bool { return s.Event == movingSlot && s.Deployment != cluster }},
 	{"only Sentinel and a Cluster replace a hung master", func(s situation) bool { return s.Event == hungMaster && !s.Deployment.promotes() }},
+	{"Sentinel and a Cluster replace a killed master", func(s situation) bool { return s.Event.loadsData() && s.Deployment.promotes() }},
 }
 
 // validate returns an error if the situation cannot exist.

@@ -29,14 +29,16 @@ type Config struct {
 	Situation situation
 	Access    Access
 	Library   contender
-	Team      contender // the processes of a team use the same locks
-	Tags      []string  // the hash tag of each lock; further locks repeat the list
+	Team      contender     // the processes of a team use the same locks
+	Tags      []string      // the hash tag of each lock; further locks repeat the list
+	Duration  time.Duration // of the load
 }
 
 func (c Config) peer() peer.Config {
 	config := peer.Config{
 		Peer: c.Library.on(c.Situation.Client), Expiry: peer.Expiry, Permits: demands[c.Situation.Load].Permits, Judged: true,
 		Servers: c.Access.Addrs, Cluster: c.Situation.Deployment == cluster, User: c.Access.User, Password: c.Access.Password, Untuned: true,
+		Careful: c.Situation.Load == longHolds,
 	}
 	if c.Situation.Deployment == sentinel {
 		config.Master = masterName
@@ -64,6 +66,10 @@ func (w *Worker) Open(c Config, _ *None) error {
 	w.caller = &workload.Caller{
 		Do: lock, Nodes: config.Nodes(), Until: peer.Until, Name: c.name,
 		Demand: demands[c.Situation.Load], MaxWait: c.Situation.Deployment.maxWait(),
+	}
+	if c.Situation.Load == longHolds {
+		w.caller.WholeWork = true
+		w.caller.MaxWait += c.Duration // a standby outwaits its holder
 	}
 	w.traffic = &traffic{get: get, key: "ordinary{" + c.Tags[0] + "}"}
 	if c.Situation.Load == idlePool {

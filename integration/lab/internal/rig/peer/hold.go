@@ -16,14 +16,17 @@ var errTaken = errors.New("the lock is taken or was lost")
 // Until returns the end of the validity of a lock. The context must be the one that a [Do] of redlatch has passed to its
 // function. With [Config.Judged], it can also come from the libraries Redsync and DropIn.
 func Until(ctx context.Context) time.Time {
-	if m, ok := ctx.Value(mutexKey{}).(mutex); ok {
-		return m.Until()
+	if v, ok := ctx.Value(validityKey{}).(validity); ok {
+		return v.Until()
 	}
 	return redlatch.FromContext(ctx).Until()
 }
 
-// Revoked reports whether the library has cancelled the context of the work because the lock is lost.
-func Revoked(ctx context.Context) bool { return errors.Is(context.Cause(ctx), redlatch.ErrLost) }
+// Revoked reports whether the context of the work was cancelled because the lock is lost, or was not extended.
+func Revoked(ctx context.Context) bool {
+	cause := context.Cause(ctx)
+	return errors.Is(cause, redlatch.ErrLost) || errors.Is(cause, errNotExtended)
+}
 
 // Gone reports whether an error shows that no quorum of the nodes can still have the caller's key. A node that has failed
 // might have the key. The error must come from a [Do] of redlatch, the drop-in or redsync that has called its function.

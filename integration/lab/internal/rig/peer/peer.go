@@ -87,6 +87,9 @@ type Config struct {
 	// [Until] then works with each of them, and each returns the error of a release that no quorum has confirmed.
 	Judged bool
 
+	// Careful makes redsync and the drop-in call Extend after each third of the expiry, and cancel the work if that fails.
+	Careful bool
+
 	Cluster        bool   // the servers belong to one Redis Cluster; go-redis v8 needs at least two of them
 	Master         string // if it is not empty, the server is a Sentinel that monitors a master with this name
 	User, Password string

@@ -30,11 +30,14 @@ type mutex interface {
 	TryLockContext(context.Context) error
 	Extend() (bool, error)
 	Unlock() (bool, error)
-	Until() time.Time
+	validity
 }
 
-// mutexKey is the key under which a context contains a mutex.
-type mutexKey struct{}
+// A validity tells until when a lock is valid.
+type validity interface{ Until() time.Time }
+
+// validityKey is the key under which a context contains a validity.
+type validityKey struct{}
 
 func openRedsync(c Config, sources []source) (Do, error) {
 	locker := redsync.New(pools(sources, func(s source) syncredis.Pool { return s.redsync() })...)
@@ -77,8 +80,12 @@ func withMutex(c Config, newMutex func(name string) mutex) Do {
 		if extends {
 			return errors.Join(extendDuring(ctx, m, c.Expiry/3, fn), unlock(m))
 		}
+		if c.Careful {
+			err := extendOrStop(ctx, m, c.Expiry/3, fn)
+			return errors.Join(err, unlock(m))
+		}
 		if c.Judged {
-			ctx = context.WithValue(ctx, mutexKey{}, m)
+			ctx = context.WithValue(ctx, validityKey{}, m)
 		}
 		return errors.Join(fn(ctx), unlock(m))
 	}

@@ -17,7 +17,7 @@ type Call struct {
 	Called   time.Duration
 	Answered time.Duration // when the call acquired the lock or failed; 0 if it did neither
 	Held     bool
-	Ended    time.Duration // when the work ended, or the validity of the lock if that was earlier
+	Ended    time.Duration // when the work ended, or the validity of the lock if that was earlier; see Caller.WholeWork
 	Deadline time.Duration // when the caller gives up; 0 if the request has no timeout
 	InTime   bool          // the work was completed under a valid lock, before the deadline
 	Lost     bool          // see ending.lost
@@ -35,6 +35,9 @@ type Caller struct {
 	Demand  Demand        // zero if the requests have no timeout
 	MaxWait time.Duration // a call fails unless it acquires its lock within this time
 
+	// WholeWork makes a hold last as long as its work, even if the validity of the lock ends earlier.
+	WholeWork bool
+
 	mu    sync.Mutex
 	calls []Call // guarded by mu
 }
@@ -46,7 +49,11 @@ func (r *Caller) Follow(ctx context.Context, p Plan, start, end time.Duration) {
 	var group sync.WaitGroup
 	for _, a := range p.Arrivals {
 		SleepUntil(start + a.At)
-		group.Go(func() { r.Call(ctx, Call{Lock: a.Lock, Called: start + a.At}, Working(a.Hold)) })
+		c := Call{Lock: a.Lock, Called: start + a.At}
+		if a.Timeout > 0 {
+			c.Deadline = c.Called + a.Timeout
+		}
+		group.Go(func() { r.Call(ctx, c, Working(a.Hold)) })
 	}
 	for SleepUntil(start); p.Hold > 0 && soak.Clock() < end; time.Sleep(p.Pause) {
 		if !r.Call(ctx, Call{Called: soak.Clock()}, Working(p.Hold)) {
@@ -78,6 +85,9 @@ func (r *Caller) Call(ctx context.Context, c Call, work func(context.Context)) b
 		end.valid = end.worked + time.Until(r.Until(ctx))
 		end.revoked = peer.Revoked(ctx)
 		c.Ended, c.Lost = min(end.worked, end.valid), end.lost()
+		if r.WholeWork {
+			c.Ended = end.worked
+		}
 		c.InTime = end.worked < c.Deadline && ctx.Err() == nil && !c.Lost
 		update(c)
 		return nil

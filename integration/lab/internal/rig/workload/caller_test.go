@@ -58,3 +58,28 @@ func TestHangUpHasNoDeadline(t *testing.T) {
 		}
 	})
 }
+
+func TestArrivalWithATimeoutHasADeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := callerWith(0)
+		start := soak.Clock()
+		plan := Plan{Arrivals: []Arrival{{Hold: 2 * time.Hour, Timeout: time.Hour}}}
+		r.Follow(t.Context(), plan, start, start)
+		if c := r.Calls()[0]; c.Deadline != start+time.Hour || c.InTime {
+			t.Errorf("got %+v, want work that its deadline has interrupted", c)
+		}
+	})
+}
+
+func TestWholeWorkCountsBeyondTheValidity(t *testing.T) {
+	for _, whole := range []bool{false, true} {
+		r := callerWith(0)
+		r.WholeWork = whole
+		r.Until = func(context.Context) time.Time { return time.Now().Add(-time.Hour) }
+		r.Call(t.Context(), Call{}, func(context.Context) {})
+		c := r.Calls()[0]
+		if counts := c.Ended >= c.Answered; counts != whole || !c.Lost {
+			t.Errorf("WholeWork %t: got %+v, want a lost lock whose work counts only with WholeWork", whole, c)
+		}
+	}
+}

@@ -11,6 +11,7 @@ import (
 type Arrival struct {
 	At, Hold time.Duration
 	Lock     int
+	Timeout  time.Duration // from the arrival until the caller gives up; 0 leaves that to the [Demand]
 }
 
 // A Plan contains the calls of one process.
