@@ -42,6 +42,12 @@ func meanings(r report.Results) map[string]meaning {
 			all[l.share(h)] = meaning{l.share(h), asRatio}
 		}
 	}
+	for _, n := range crowdSizes {
+		all[n.queued()] = meaning{n.queued(), asCount}
+		all[n.turns()] = meaning{n.turns(), perSecond}
+		all[n.commands()] = meaning{n.commands(), asCount}
+		all[n.failures()] = meaning{n.failures(), asCount}
+	}
 	each := func(figure string, numbers []int, format string, u unit) {
 		for _, n := range numbers {
 			all[fmt.Sprint(figure, " ", n)] = meaning{fmt.Sprintf(format, n), u}

@@ -14,11 +14,12 @@ import (
 // page returns the contents of results.md and results.csv.
 func page(rec record) report.Page {
 	r := rec.Results
+	overview := report.Paragraphs(summaryTable(r), summaryNote, ratiosTable(r), ratiosNote, peakNote(r)+capacityNote(r)+tasksNote(r))
 	return report.Page{
 		Name:         "results",
 		Title:        "Benchmarks",
 		Introduction: "This page compares the speed of redlatch's `Do` and its peers. Other pages compare\n[features](comparison.md) and [faults](parity.md).",
-		Summary:      report.Paragraphs(summaryTable(r), summaryNote, ratiosTable(r), ratiosNote, peakNote(r)+capacityNote(r)+tasksNote(r), threeServers(r), failedServer(r)),
+		Summary:      report.Paragraphs(overview, nativeTable(r), threeServers(r), crowdTable(r), failedServer(r)),
 		LossesTitle:  "Where redlatch loses",
 		LossesNote:   fmt.Sprintf("There are %d comparisons. Bold labels name differences in design, not measured causes.\nA loss within the noise does not occur in every run.", len(duels(r))),
 		Losses:       losses(r),
@@ -121,6 +122,30 @@ func tasksNote(r report.Results) string {
 	return fmt.Sprintf("- [Tasks that need no lock](../using.md#do-you-need-a-lock) run %s times as fast without one.\n", report.Range(gains, report.Number))
 }
 
+// nativeTable shows the rate of each native call, relative to its counterpart in redsync.
+func nativeTable(r report.Results) string {
+	rows := [][]string{{"calls per second / redsync's"}}
+	for _, l := range nativeLoads {
+		rows[0] = append(rows[0], l.title)
+	}
+	for _, c := range nativeCalls {
+		row := []string{c.title}
+		for _, l := range nativeLoads {
+			d := l.duel(c)
+			if !d.measured(r) {
+				return ""
+			}
+			row = append(row, report.Range(ratios(r, c.rival, d), report.Ratio))
+		}
+		rows = append(rows, row)
+	}
+	return report.Paragraphs("### Free locks", report.Table(rows), nativeNote)
+}
+
+const nativeNote = "All calls share one client of go-redis. By default, the acquire is a script that reads the server's identity. With\n" +
+	"`WithRestartGuard(0)`, it is a plain `SET NX`, as in redsync. `Once` keeps its key after the job, so it is compared with\n" +
+	"redsync's `Lock` and `Extend`, and both use a new name in each call."
+
 // threeServers shows redlatch on three servers, beside redsync and beside redlatch on one server.
 func threeServers(r report.Results) string {
 	rows := [][]string{{"", "redlatch, one server", "redlatch, three", "redsync, three", "redlatch / redsync"}}
@@ -144,6 +169,31 @@ func threeServers(r report.Results) string {
 
 const threeServersNote = "The servers share the clients' cores. In the last two rows, the single server is 1 ms away. By default, redsync waits\n" +
 	"for all servers. With `WithFailFast`, it returns at the quorum, as redlatch does."
+
+// crowdTable shows the cost of a turn for each number of waiting Lockers.
+func crowdTable(r report.Results) string {
+	rows := [][]string{{"Lockers", "queued at the start", "turns", "commands for a turn", "failed calls"}}
+	for _, n := range crowdSizes {
+		if len(r[n.turns()]) == 0 {
+			continue
+		}
+		rows = append(rows, []string{
+			asCount.format(float64(n)),
+			asCount.format(r.Median(n.queued())),
+			perSecond.format(r.Median(n.turns())),
+			asCount.format(r.Median(n.commands())),
+			asCount.format(r.Median(n.failures())),
+		})
+	}
+	if len(rows) == 1 {
+		return ""
+	}
+	return report.Paragraphs("### Many waiting Lockers", report.Table(rows), crowdNote)
+}
+
+const crowdNote = "The Lockers take turns under one lock on three local servers, and hold it for 1 ms. Each has its own clients, as a replica\n" +
+	"has, but all share the servers' cores. The commands are the sum for the three servers, and include the polls of all waiters.\n" +
+	"If the queue was short at the start, the machine was overloaded before the first turn, and some Lockers may still have been connecting."
 
 // failedServer shows the turns on three servers, of which one is dead or hangs.
 func failedServer(r report.Results) string {

@@ -63,7 +63,7 @@ func TestLossesFollowTheFigures(t *testing.T) {
 	if got := losses(rates(map[peer.Peer]float64{rawRueidis: 9000})); got != nil {
 		t.Errorf("got %v, want no loss among equally fast lock libraries", got)
 	}
-	if got := losses(rates(map[peer.Peer]float64{guarded: 800})); len(got) != 1 || !strings.Contains(got[0].Group, usesScript.name) || got[0].Factor != 1.25 {
+	if got := losses(rates(map[peer.Peer]float64{guarded: 800})); len(got) != 1 || !strings.Contains(got[0].Group, keepsRecords.name) || got[0].Factor != 1.25 {
 		t.Errorf("got %v, want only the loss with the restart guard", got)
 	}
 	for _, c := range []struct {

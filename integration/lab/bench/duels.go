@@ -23,7 +23,7 @@ func duels(r report.Results) (all []duel) {
 		d.ours = dropIn
 		all = append(all, d)
 	}
-	all = slices.Concat(all, latencyDuels(), []duel{
+	all = slices.Concat(all, nativeDuels(), latencyDuels(), []duel{
 		hotNameDuel, earlyFaultDuel, waitingCommands, waitingMemory, severalDuel,
 		allocationDuel, binaryDuel, distantPermitsDuel, peakLostDuel, peakGetsDuel, peakCallsDuel,
 	})
@@ -94,11 +94,11 @@ func (l load) cause(own, rival peer.Peer) cause {
 	case l.contended():
 		return cause{}
 	case own == guarded:
-		return usesScript
+		return keepsRecords
 	case own == ours && pipelines && l.goroutines > 1:
 		return sendsSingly
 	case own.Client() != rival.Client(), rival == rueidislock:
 		return otherClient
 	}
-	return preparesRenewal
+	return looksAtServer
 }

@@ -39,7 +39,7 @@ type loop struct {
 var (
 	healths = []health{healthy, dead, hung}
 
-	freeLoop  = loop{title: "free lock", processes: 1, cause: preparesRenewal}
+	freeLoop  = loop{title: "free lock", processes: 1, cause: looksAtServer}
 	hotLoop   = loop{title: "hot lock", processes: hotLockProcesses, hold: hotLockHold}
 	triesLoop = loop{title: "single tries", processes: hotLockProcesses, hold: 10 * time.Millisecond, noWait: true, maxPause: 40 * time.Millisecond}
 	loops     = []loop{freeLoop, hotLoop, triesLoop}

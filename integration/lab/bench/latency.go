@@ -27,7 +27,7 @@ func busyDuel(client peer.Client) duel {
 }
 
 func latencyDuel(what, figure string, own, rival peer.Peer) duel {
-	return duel{what: "time of a call, " + what, figure: figure, ours: own, peers: []peer.Peer{rival}, unit: inNanoseconds, cause: preparesRenewal}
+	return duel{what: "time of a call, " + what, figure: figure, ours: own, peers: []peer.Peer{rival}, unit: inNanoseconds, cause: looksAtServer}
 }
 
 func latencyDuels() []duel {

@@ -15,9 +15,10 @@ type cause struct {
 }
 
 var (
+	looksAtServer   = cause{name: "Look at the server", text: "By default, the acquire is a script that reads the server's identity, to notice a restart or a failover. These calls also schedule renewal."}
 	preparesRenewal = cause{name: "Renewal", text: "`Do` also schedules renewal, and creates a context that reports a lost lock."}
 	sendsSingly     = cause{name: "No pipelining", text: "`NewPool` sends each command alone."}
-	usesScript      = cause{name: "Protections", text: "Fencing tokens and the restart guard need a script."}
+	keepsRecords    = cause{name: "Protections", text: "With fencing tokens and the restart guard, the acquire also raises a counter, and checks the guard's record."}
 	otherClient     = cause{name: "Different clients", text: "The fastest peer uses another Redis client."}
 	pollsAnyway     = cause{name: "Polling", text: "The first waiter polls, because another library may hold the lock."}
 	locksEachName   = cause{name: "Separate names", text: "`DoAll` sends commands for each name, so names need not share a Cluster slot."}

@@ -69,6 +69,18 @@ func delayed(ctx context.Context, servers []string, roundTrip time.Duration) ([]
 	return process.Call[[]string](network, "Delay", worker.Distance{Servers: servers, RoundTrip: roundTrip})
 }
 
+// atDistance returns the address at which a server has the given round-trip time. For 0, that is its own address.
+func atDistance(ctx context.Context, server string, roundTrip time.Duration) (string, error) {
+	if roundTrip == 0 {
+		return server, nil
+	}
+	proxies, err := delayed(ctx, []string{server}, roundTrip)
+	if err != nil {
+		return "", err
+	}
+	return proxies[0], nil
+}
+
 // inTurns gives each peer one turn in each round, and returns the results of the turns. The order is random, so that
 // background load does not always slow down the same peer. An additional first round opens the connections.
 func inTurns[Result any](peers []peer.Peer, rounds int, turn func(peer.Peer) (Result, error)) (map[peer.Peer][]Result, error) {

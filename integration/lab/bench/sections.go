@@ -13,6 +13,7 @@ type section struct {
 var sections = []section{
 	{"weight", "allocations of a call, and the size of a binary", 1, weight},
 	{"throughput", "locks per second with 1 to 640 goroutines, on one server and on a Cluster", 5, throughput},
+	{"native", "Do with and without the default pause, a renewed Mutex and Once, locally and 1 ms away", 5, native},
 	{"single", "one lock that only one client wants", 5, single},
 	{"away", "servers behind a network with a round trip of 1 ms", 5, away},
 	{"busy", "a server that is busy with other clients", 5, busy},
@@ -31,4 +32,5 @@ var sections = []section{
 	{"held", "processes that hold 10,000 locks on a server 100 ms away", 1, held},
 	{"several", "DoAll of 100 names", 5, several},
 	{"tasks", "tasks that need no lock, with and without one", 5, tasks},
+	{"crowd", "100, 300 and 1,000 Lockers that wait for one lock on three servers", 3, crowd},
 }

@@ -24,9 +24,9 @@ var (
 	oneFar  = [3]time.Duration{time.Millisecond, time.Millisecond, 10 * time.Millisecond}
 
 	moves = []move{
-		{title: "free lock, 1 name, local", rates: oneGoroutine.rates, rivals: []peer.Peer{redsync}, cause: preparesRenewal},
-		{title: "free locks, 64 names, local", rates: names64.rates, rivals: []peer.Peer{redsync}, cause: preparesRenewal},
-		{title: "free lock, 1 name, 1 ms away", roundTrips: allNear, rates: oneGoroutine.rates, rivals: []peer.Peer{redsync}, cause: preparesRenewal},
+		{title: "free lock, 1 name, local", rates: oneGoroutine.rates, rivals: []peer.Peer{redsync}, cause: looksAtServer},
+		{title: "free locks, 64 names, local", rates: names64.rates, rivals: []peer.Peer{redsync}, cause: looksAtServer},
+		{title: "free lock, 1 name, 1 ms away", roundTrips: allNear, rates: oneGoroutine.rates, rivals: []peer.Peer{redsync}, cause: looksAtServer},
 		{title: "hot lock, 1 ms away", roundTrips: allNear, rates: hotRates, rivals: []peer.Peer{redsync}},
 		{title: "hot lock, 1, 1 and 10 ms away", roundTrips: oneFar, rates: hotRates, rivals: []peer.Peer{redsync, failFast}},
 	}
@@ -56,14 +56,11 @@ func (m move) measure(ctx context.Context, servers []string, peers []peer.Peer) 
 	defer end()
 	config := peer.Config{Expiry: expiry}
 	for i, server := range servers {
-		if m.roundTrips[i] > 0 {
-			proxies, err := delayed(ctx, []string{server}, m.roundTrips[i])
-			if err != nil {
-				return nil, err
-			}
-			server = proxies[0]
+		address, err := atDistance(ctx, server, m.roundTrips[i])
+		if err != nil {
+			return nil, err
 		}
-		config.Servers = append(config.Servers, server)
+		config.Servers = append(config.Servers, address)
 	}
 	return m.rates(ctx, config, peers)
 }
