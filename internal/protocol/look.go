@@ -31,19 +31,25 @@ func (req *Request) looks() bool { return req.Op == Acquire && req.Look != "" }
 //go:embed scripts/look.lua
 var lookText string
 
+//go:embed scripts/looked.lua
+var lookedText string
+
 //go:embed scripts/set.lua
 var setText string
 
 // withLook wraps an acquire in look.lua. The acquire can use the functions of info.lua.
-func withLook(text string) string { return around(text, infoFieldText+evictionText, lookText) }
+func withLook(text string) string { return around(text, infoFieldText+evictionText, lookText+lookedText) }
+
+// lookSetText creates the functions of replica.lua only after an error.
+var lookSetText = infoFieldText + evictionText + lookText + setText + replicaText + "return readonly(set) or set\n"
 
 // The scripts of a plain lock have variants with look.lua, so that they still work behind a proxy that rejects that file. All
 // other acquires contain INFO anyway, and always run inside look.lua.
 var (
-	lookSetScript     = script(role.Acquires, "a98c7118e03780ae22cc78e4252821180d86cd8f", withLook(replicaText+setText))
-	lookAcquireScript = script(role.Acquires, "e8882a0c21d653dcbe72cac282fe6927bfe3dc01", withLook(acquireScript.Text))
-	lookWaitScript    = script(role.Acquires, "29b5444854ed95bffd47ec875b3c2063f7dc77d3", withLook(waitScript.Text))
-	lookClaimScript   = script(role.Acquires, "d0697fca8903e4d4d38410bfd18b6d4d51f30c09", withLook(claimScript.Text))
+	lookSetScript     = script(role.Acquires, "4e78575b3860db7357c45d208bef9cc17f3fc849", lookSetText)
+	lookAcquireScript = script(role.Acquires, "f4e7922f6495a6d07ec7d2d67c13d6c74f0be573", withLook(acquireScript.Text))
+	lookWaitScript    = script(role.Acquires, "33e9d7b125e695bb369f07975c2d1c0dbf80aba6", withLook(waitScript.Text))
+	lookClaimScript   = script(role.Acquires, "d324394e67a51ee444c764b90686a426f9149a52", withLook(claimScript.Text))
 
 	lookVariants = map[*Script]*Script{&acquireScript: &lookAcquireScript, &waitScript: &lookWaitScript, &claimScript: &lookClaimScript}
 )
@@ -74,9 +80,17 @@ func (req Request) LookScript() (s Script, keyAndArgs []any) {
 }
 
 // LookAnswer converts the reply of the script from [Request.LookScript] into an Answer.
-func (req Request) LookAnswer(reply any) (Answer, error) { return req.looked(reply, lookSetAnswer) }
+func (req Request) LookAnswer(reply any) (Answer, error) { return req.lookedAndSet(reply) }
 
-// lookSetAnswer converts the reply of set.lua into an Answer.
+// lookedAndSet implements LookAnswer.
+func (req *Request) lookedAndSet(reply any) (Answer, error) {
+	if server, isText := reply.(string); isText && req.Lists(server) {
+		return Answer{State: Yes, Server: server}, nil
+	}
+	return req.looked(reply, lookSetAnswer)
+}
+
+// lookSetAnswer converts an array from set.lua, without its last element, into an Answer.
 func lookSetAnswer(reply any) (Answer, error) {
 	if list, _ := reply.([]any); len(list) == 1 {
 		switch list[0] {

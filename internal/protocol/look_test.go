@@ -20,7 +20,7 @@ func TestLook(t *testing.T) {
 		want    Answer // the zero value stands for an error
 		sent    []string
 	}{
-		{"acquired", []any{[]any{int64(1), "a"}}, Answer{State: Yes, Server: "a"}, []string{set}},
+		{"acquired", []any{"a"}, Answer{State: Yes, Server: "a"}, []string{set}},
 		{"taken", []any{[]any{int64(0), "a"}}, Answer{State: Other, Server: "a"}, []string{set}},
 		{"the server tells nothing", []any{[]any{int64(1), ""}}, Answer{State: Yes}, []string{set}},
 		{"another server", []any{[]any{described}}, Answer{Server: "b", Origin: origin}, []string{set}},
@@ -38,6 +38,8 @@ func TestLook(t *testing.T) {
 			Answer{State: Yes, Owner: "v", Server: "a", Resent: true}, []string{set, set, "EVALSHA check 1 k v"},
 		},
 		{"no result from a listed server", []any{[]any{"a"}}, Answer{}, []string{set}},
+		{"only the id of an unlisted server", []any{"b"}, Answer{}, []string{set}},
+		{"an empty string", []any{""}, Answer{}, []string{set}},
 		{"no server", []any{integers(1)}, Answer{}, []string{set}},
 		{"a short origin", []any{[]any{int64(1), "b run"}}, Answer{}, []string{set}},
 		{"an uptime that is no number", []any{[]any{int64(1), "b run 0 standalone x 0 0"}}, Answer{}, []string{set}},

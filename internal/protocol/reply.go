@@ -13,7 +13,7 @@ func (c *conversation) read(cmd prepared, reply any) (Answer, error) {
 	case cmd.isSet():
 		return setAnswer(reply)
 	case cmd.script == &lookSetScript:
-		return c.looked(reply, lookSetAnswer)
+		return c.lookedAndSet(reply)
 	case c.Op == Acquire:
 		return c.looked(reply, func(inner any) (Answer, error) { return c.acquired(inner, used) })
 	case c.Permits != nil && used&withQueue != 0:

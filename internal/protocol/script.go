@@ -121,13 +121,13 @@ var (
 	passScript     = script(role.Releases, "f974328f9e24e0341d281b52bec7ab60c540680c", around(uncontendedText+deadlineText+bookingText+handoverText, replicaText+offerText, passText))
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
-	voteAcquireScript = script(role.Acquires, "73ba7d9eb3d3e13bee197a92204411eac4a494bb", withLook(voteAcquireText))
-	voteWaitScript    = script(role.Acquires, "9e9f49a7b2bdc8c7fca5655efcb9f6c0966b8a87", withLook(voteWaitText))
+	voteAcquireScript = script(role.Acquires, "a29495f779d5fd3250c713178f0f2d666477f73b", withLook(voteAcquireText))
+	voteWaitScript    = script(role.Acquires, "cf960f679a835eb6176ad65c66b839a985853eff", withLook(voteWaitText))
 	raiseExtendScript = script(role.Repeatable, "5d477222b1ee334334d956e8e86e6f4329a3a525", around(extendText, infoFieldText+tokensText, raiseText))
 
 	// These scripts are only for requests that shorten the life of a token counter.
-	shortAcquireScript = script(role.Acquires, "f3daf1fb8932c1640b320a59f34b0d708609a5d9", withLook(around(voteAcquireText, "", counterTTLText)))
-	shortWaitScript    = script(role.Acquires, "9a0ef7a9976a046149a5c2922d2e95adf0ee2e1b", withLook(around(voteWaitText, "", counterTTLText)))
+	shortAcquireScript = script(role.Acquires, "0e1f0813c001018a88d19342ed52b7c30651b2b9", withLook(around(voteAcquireText, "", counterTTLText)))
+	shortWaitScript    = script(role.Acquires, "08e3883d58e1bc4995536ed21df400f506b2c038", withLook(around(voteWaitText, "", counterTTLText)))
 	shortExtendScript  = script(role.Repeatable, "7cb68deef82c97e1319b43546a833db8186ed1c6", around(raiseExtendScript.Text, "", counterTTLText))
 )
 

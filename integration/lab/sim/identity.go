@@ -69,6 +69,9 @@ func (s *server) look(t time.Duration, inner string, args []any) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if inner == "set" && reply.([]any)[0] == int64(1) && seen == s.incarnation.replID {
+		return seen, nil
+	}
 	return append(reply.([]any), seen), nil
 }
 

@@ -28,7 +28,11 @@ func (s *Server) lookOrScript(name string, keys int, args []string) string {
 	case req.Look == "", req.Look == protocol.MemoryUnknown:
 		return s.script(inner, keys, args)
 	case req.Lists(serverID):
-		return withElement(s.script(inner, keys, args), bulk(serverID))
+		reply := s.script(inner, keys, args)
+		if inner == "set" && reply == "*1\r\n:1\r\n" {
+			return bulk(serverID)
+		}
+		return withElement(reply, bulk(serverID))
 	case req.Look == protocol.AnyServer:
 		return withElement(s.script(inner, keys, args), bulk(described))
 	}

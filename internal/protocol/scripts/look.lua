@@ -1,12 +1,12 @@
--- Reads who the server is, and runs an acquire unless the client has not cleared that server, or the server is about to evict
--- locks. The acquire is the function ask here, and info.lua and eviction.lua come before it.
+-- Reads who the server is, and ends the script unless the acquire may run: the client must have cleared that server, and the
+-- server must not be about to evict locks. info.lua and eviction.lua come before this file, and set.lua or looked.lua follows it.
 --
--- KEYS     those of ask
--- ARGV     those of ask; then the ids that the client has cleared, or '*' for any server, or '' to run only ask, or '?'
---          to read only the memory before ask. With '*', each server reads its memory. After the ids, 'ID=?' makes that server
+-- KEYS     those of the acquire
+-- ARGV     those of the acquire; then the ids that the client has cleared, or '*' for any server, or '' to read nothing, or '?'
+--          to read only the memory. With '*', each server reads its memory. After the ids, 'ID=?' makes that server
 --          read its memory, and 'ID=POLICY' makes it repeat its refusal without reading.
 --
--- Reply: that of ask, which is empty if ask has not run, with one more element:
+-- Reply: that of the acquire, which is empty if it has not run, with the variable seen as one more element:
 --   ''                                        the server does not tell who it is
 --   'ID'                                      the client has listed this id
 --   'ID RUN PREDECESSOR MODE UPTIME MS AOF'   the client has not listed it
@@ -14,15 +14,14 @@
 -- clock below a second. AOF is the size of an append-only file that the server has started from, or 0. The word 'fed' follows
 -- if the server reports that it has received data from a master since its start. With '' and '?', there is no such element.
 --
--- A master that is about to evict locks does not run ask. Its reply is the string 'EVICTION POLICY ', followed by that element.
+-- A master that is about to evict locks does not run the acquire. Its reply is the string 'EVICTION POLICY ', followed by that element.
 
 local cleared = table.remove(ARGV)
-if cleared == '' then
-	return ask()
+local replication = ''
+if cleared ~= '' then
+	replication = info('replication')
+	replicationText = replication
 end
-
-local replication = info('replication')
-replicationText = replication
 local _, last = string.find(replication, 'master_replid:', 1, true)
 local seen = cleared ~= '?' and last and string.sub(replication, last + 1, last + 10) or ''
 
@@ -58,8 +57,3 @@ if verdict and string.find(replication, 'role:master', 1, true) then
 	end
 end
 
-local reply = ask()
-if cleared ~= '?' and not reply.err then
-	reply[#reply + 1] = seen
-end
-return reply
