@@ -27,12 +27,12 @@ type ClientCall struct {
 	forget    func() // the result of State.abandon
 	overdue   bool   // Sender.Overdue was called
 	leftQueue bool   // the queue limit has passed
+	resent    bool   // stands among the other flags, so that the struct has only 256 bytes
 
 	phase atomic.Int32
 
-	reply  any // written by the goroutine, like the next two fields
-	resent bool
-	err    error
+	reply any // written by the goroutine, like err and resent
+	err   error
 }
 
 const (

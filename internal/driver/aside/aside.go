@@ -26,9 +26,9 @@ type Task interface {
 // allocations. The zero value is ready for one call of Spawn. One goroutine at a time may use a Goroutine.
 type Goroutine struct {
 	task   Task
-	state  atomic.Int32
 	bell   *bell // rings once when the task has returned
-	waited bool  // the timer of an earlier wait may still ring the bell
+	state  atomic.Int32
+	waited bool // the timer of an earlier wait may still ring the bell
 }
 
 // The states of a Goroutine.
