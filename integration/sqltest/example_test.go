@@ -20,7 +20,7 @@ func payInterest(ctx context.Context, locker *redlatch.Locker, database *sql.DB)
 		}
 		defer tx.Rollback()
 		// Fails if a later holder of the lock has already written.
-		if err := fence.SQL(ctx, tx, "accounts", redlatch.FromContext(ctx).Fence()); err != nil {
+		if err := fence.SQL(ctx, tx, "accounts", redlatch.FenceOf(ctx, "accounts")); err != nil {
 			return err
 		}
 		if _, err := tx.ExecContext(ctx, "UPDATE account SET balance = balance * 1.01"); err != nil {
