@@ -37,14 +37,14 @@ var lookedText string
 //go:embed scripts/set.lua
 var setText string
 
-// withLook wraps an acquire in look.lua. The acquire can use the functions of info.lua.
+// withLook makes look.lua precede an acquire. The acquire can use the functions of info.lua.
 func withLook(text string) string { return around(text, infoFieldText+evictionText, lookText+lookedText) }
 
 // lookSetText creates the functions of replica.lua only after an error.
 var lookSetText = infoFieldText + evictionText + lookText + setText + replicaText + "return readonly(set) or set\n"
 
 // The scripts of a plain lock have variants with look.lua, so that they still work behind a proxy that rejects that file. All
-// other acquires contain INFO anyway, and always run inside look.lua.
+// other acquires contain INFO anyway, and always run after look.lua.
 var (
 	lookSetScript     = script(role.Acquires, "4e78575b3860db7357c45d208bef9cc17f3fc849", lookSetText)
 	lookAcquireScript = script(role.Acquires, "f4e7922f6495a6d07ec7d2d67c13d6c74f0be573", withLook(acquireScript.Text))
@@ -103,7 +103,7 @@ func lookSetAnswer(reply any) (Answer, error) {
 	return Answer{}, unexpected(Acquire, reply)
 }
 
-// looked converts the reply to an acquire into an Answer. The function read converts the reply of the script inside look.lua.
+// looked converts the reply to an acquire into an Answer. The function read converts that reply without the element of look.lua.
 func (req *Request) looked(reply any, read func(any) (Answer, error)) (a Answer, err error) {
 	if refusal := evictionRefusal(reply); refusal != nil {
 		return Answer{}, refusal
