@@ -44,7 +44,7 @@ func main() {
 	go nightly(ctx, locker, cleanUp) // one replica cleans up
 
 	err := locker.Lead(ctx, "lock:leader", lead) // one replica is the leader
-	stopped := ctx.Err() != nil && errors.Is(err, ctx.Err())
+	stopped := ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, redlatch.ErrLost))
 	stop() // stops the job, even if Lead has returned without a signal
 
 	closing, cancel := context.WithTimeout(context.Background(), 10*time.Second)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
 	"time"
 
@@ -11,18 +12,22 @@ import (
 // nightly runs the job in one of the replicas each night, until ctx ends.
 func nightly(ctx context.Context, locker *redlatch.Locker, job func(context.Context) error) {
 	const period, offset = 24 * time.Hour, 3 * time.Hour // each day at 03:00 UTC
-	latest := time.Now().Add(-offset).Truncate(period).Add(offset)
-	for due := latest; ; due = due.Add(period) {
+	sleep := func(d time.Duration) {
 		select {
 		case <-ctx.Done():
-			return
-		case <-time.After(time.Until(due)):
+		case <-time.After(d):
 		}
-		if time.Since(due) > period/4 {
-			continue // too late for this night
-		}
-		if _, err := locker.Once(ctx, "lock:nightly", period/2, job, redlatch.WithMaxWait(period)); err != nil {
+	}
+	latest := time.Now().Add(-offset).Truncate(period).Add(offset)
+	for due := latest; ctx.Err() == nil; due = due.Add(period) {
+		sleep(time.Until(due))
+		for ctx.Err() == nil && time.Since(due) < period/4 {
+			_, err := locker.Once(ctx, "lock:nightly", period/2, job, redlatch.WithMaxWait(period))
+			if err == nil || errors.Is(err, redlatch.ErrNotRetained) { // the job has finished
+				break
+			}
 			log.Print("the nightly job has not finished here: ", err)
+			sleep(period / 100)
 		}
 	}
 }

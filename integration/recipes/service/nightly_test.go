@@ -24,6 +24,8 @@ type fleet struct {
 	group    sync.WaitGroup
 	worker   atomic.Pointer[replica] // the replica whose job runs, or nil
 
+	brokenUntil time.Time // until then, the job fails at once
+
 	mu       sync.Mutex
 	finished []int // the day of each finished job; guarded by mu
 }
@@ -67,6 +69,9 @@ func (f *fleet) job(ctx context.Context, r *replica) error {
 		f.Errorf("two jobs run at %v", time.Since(f.midnight))
 	}
 	defer f.worker.Store(nil)
+	if time.Now().Before(f.brokenUntil) {
+		return errors.New("the database is down")
+	}
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
@@ -108,4 +113,17 @@ func TestNightly(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestNightlyRepeatsAJobThatHasFailedInAllReplicas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fleet{T: t, server: memory.New(), midnight: time.Now()}
+		f.brokenUntil = f.midnight.Add(4 * time.Hour)
+		f.deploy()
+		time.Sleep(24 * time.Hour)
+		f.stop()
+		if want := []int{0}; !slices.Equal(f.finished, want) {
+			t.Errorf("the job has finished on the days %v, want %v", f.finished, want)
+		}
+	})
 }
