@@ -9,7 +9,7 @@ import (
 
 // eventTitles describes the events of standbyRows. The titles identify rows of the README and of the guide.
 var eventTitles = map[event]string{
-	aofRestart:      "restart with data",
+	aofRestart:      "restart with an append-only file",
 	snapshotRestart: "restart from an old snapshot",
 	crash:           "restart without data",
 	failover:        "planned failover",
@@ -30,8 +30,7 @@ func standbySection(rows []row) string {
 
 const standbyIntroduction = `One process holds %d locks for up to %s, and a standby process waits for each of them. With redsync and the drop-in,
 a holder calls ` + "`Extend`" + ` after each third of the expiry, and stops if that fails. Meanwhile, a third process makes short
-calls on free names, each with a deadline of %s. The restarts hit a single server, and "with data" means its append-only
-file. Sentinel performs the failover.`
+calls on free names, each with a deadline of %s. The restarts hit a single server, and Sentinel performs the failover.`
 
 const standbyNote = `A second holder begins while the first one still works. A lock also counts as lost if its holder stops in time. The time
 without a holder lasts from the end of the holder's work until the standby begins. Each client has used the server before
@@ -40,7 +39,7 @@ the event, so these runs do not show the [gaps of the default pause](../limits.m
 // standbyHeadlines shows what the default pause prevents and what it costs, for one use of redlatch and for redsync.
 func standbyHeadlines(rows []row, own contender) []report.Headline {
 	var holders, calls []report.Headline
-	for _, s := range []situation{emptyRow, aofRow, failoverRow} {
+	for _, s := range standbyRows {
 		title := eventTitles[s.Event]
 		ours := standbyCellsOf(rows, s, own)
 		theirs := standbyCellsOf(rows, s, original)
