@@ -44,11 +44,13 @@ func (n crowdSize) measure(ctx context.Context, servers []string) (worker.CrowdR
 	return process.Call[worker.CrowdResult](p, "Crowd", args)
 }
 
-// record adds the figures of one run to r. Without a turn, all commands count for the one turn that has not ended.
+// record adds the figures of one run to r.
 func (n crowdSize) record(r report.Results, c worker.CrowdResult) {
 	r.Add(n.queued(), float64(c.Queued))
 	r.Add(n.turns(), float64(c.Turns)/c.Took.Seconds())
-	r.Add(n.commands(), float64(c.Commands)/float64(max(c.Turns, 1)))
+	if c.Turns > 0 {
+		r.Add(n.commands(), float64(c.Commands)/float64(c.Turns))
+	}
 	r.Add(n.failures(), float64(c.Failed))
 }
 

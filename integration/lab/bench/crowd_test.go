@@ -19,7 +19,7 @@ func TestPageShowsACrowdEvenWithoutTurns(t *testing.T) {
 	p := page(record{Results: r})
 	got := p.Findings() + report.Table(p.Data)
 	for _, want := range []string{
-		"| 100 | 100 | 400/s | 12 | 0 |\n| 1,000 | 950 | 0/s | 9,000 | 7 |",
+		"| 100 | 100 | 400/s | 12 | 0 |\n| 1,000 | 950 | 0/s | no turn | 7 |",
 		"| turns, 100 waiting Lockers |  |  | 1/s | 1 | 400 |",
 	} {
 		if !strings.Contains(got, want) {

@@ -172,17 +172,21 @@ const threeServersNote = "The servers share the clients' cores. In the last two 
 
 // crowdTable shows the cost of a turn for each number of waiting Lockers.
 func crowdTable(r report.Results) string {
-	rows := [][]string{{"Lockers", "queued at the start", "turns", "commands for a turn", "failed calls"}}
+	rows := [][]string{{"Lockers", "queued at the start", "turns", "commands for a turn", "failed calls, worst run"}}
 	for _, n := range crowdSizes {
 		if len(r[n.turns()]) == 0 {
 			continue
+		}
+		commands := "no turn"
+		if len(r[n.commands()]) > 0 {
+			commands = asCount.format(r.Median(n.commands()))
 		}
 		rows = append(rows, []string{
 			asCount.format(float64(n)),
 			asCount.format(r.Median(n.queued())),
 			perSecond.format(r.Median(n.turns())),
-			asCount.format(r.Median(n.commands())),
-			asCount.format(r.Median(n.failures())),
+			commands,
+			asCount.format(slices.Max(r[n.failures()])),
 		})
 	}
 	if len(rows) == 1 {
@@ -192,8 +196,8 @@ func crowdTable(r report.Results) string {
 }
 
 const crowdNote = "The Lockers take turns under one lock on three local servers, and hold it for 1 ms. Each has its own clients, as a replica\n" +
-	"has, but all share the servers' cores. The commands are the sum for the three servers, and include the polls of all waiters.\n" +
-	"If the queue was short at the start, the machine was overloaded before the first turn, and some Lockers may still have been connecting."
+	"has, but all share the servers' cores. The commands are the sum for the three servers, and include the request that each\n" +
+	"waiter sends to each server once a second."
 
 // failedServer shows the turns on three servers, of which one is dead or hangs.
 func failedServer(r report.Results) string {

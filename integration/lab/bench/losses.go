@@ -16,6 +16,7 @@ type cause struct {
 
 var (
 	looksAtServer   = cause{name: "Look at the server", text: "By default, the acquire is a script that reads the server's identity, to notice a restart or a failover. These calls also schedule renewal."}
+	retainsKey      = cause{name: "Retention", text: "`Once` looks at the server too, and replaces the key by one that marks the job as finished."}
 	preparesRenewal = cause{name: "Renewal", text: "`Do` also schedules renewal, and creates a context that reports a lost lock."}
 	sendsSingly     = cause{name: "No pipelining", text: "`NewPool` sends each command alone."}
 	keepsRecords    = cause{name: "Protections", text: "With fencing tokens and the restart guard, the acquire also raises a counter, and checks the guard's record."}

@@ -41,7 +41,7 @@ var (
 		{title: "`Do`", ours: ours, rival: redsync, cause: looksAtServer},
 		{title: "`Do` with `WithRestartGuard(0)`", ours: unguarded, rival: redsync, cause: preparesRenewal},
 		{title: "`Lock` and `Unlock` of a renewed `Mutex`", ours: renewedMutex, rival: redsync, cause: looksAtServer},
-		{title: "`Once`", ours: onceJob, rival: redsyncJob, cause: looksAtServer},
+		{title: "`Once`", ours: onceJob, rival: redsyncJob, cause: retainsKey},
 	}
 	nativeLoads = []nativeLoad{
 		{title: "1 goroutine, local", goroutines: 1, turn: 25 * time.Millisecond, rounds: 20},

@@ -8,6 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/lab/internal/rig/peer"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
 )
@@ -31,10 +32,7 @@ type CrowdResult struct {
 	Failed   int64 // the calls that have returned an error, also before the period
 }
 
-const (
-	arrivalGap = time.Millisecond // between the first calls of the Lockers, so that they do not all connect at once
-	queuePoll  = 50 * time.Millisecond
-)
+const queuePoll = 50 * time.Millisecond
 
 // A crowd is a number of Lockers that take turns under one lock.
 type crowd struct {
@@ -81,14 +79,16 @@ func (c *crowd) newLocker() *redlatch.Locker {
 	return redlatch.New(pools...)
 }
 
-// arrive starts the Lockers, and returns when the last one is due.
+// arrive starts the Lockers. Each one first connects with a free lock, because thousands of dials at once would overload the
+// process that they share.
 func (c *crowd) arrive() {
-	var arrival time.Duration
 	for range c.args.Lockers {
-		time.AfterFunc(arrival, c.takeTurns)
-		arrival += arrivalGap
+		do := withDo(c.newLocker())
+		if err := call(do, c.lock+"-free", func(context.Context) error { return nil }); err != nil {
+			c.failed.Add(1)
+		}
+		go c.takeTurns(do)
 	}
-	time.Sleep(arrival)
 }
 
 // awaitQueue waits until all Lockers have joined the queue, or the patience has ended. It returns the greatest length that it
@@ -105,8 +105,7 @@ func (c *crowd) awaitQueue(ctx context.Context, holder *redlatch.Locker) (queued
 }
 
 // takeTurns runs one Locker until the process ends.
-func (c *crowd) takeTurns() {
-	do := withDo(c.newLocker())
+func (c *crowd) takeTurns(do peer.Do) {
 	for {
 		if err := call(do, c.lock, c.work); err != nil {
 			c.failed.Add(1)
