@@ -38,7 +38,9 @@ var lookedText string
 var setText string
 
 // withLook makes look.lua precede an acquire. The acquire can use the functions of info.lua.
-func withLook(text string) string { return around(text, infoFieldText+evictionText, lookText+lookedText) }
+func withLook(text string) string {
+	return around(text, infoFieldText+evictionText, lookText+lookedText)
+}
 
 // lookSetText creates the functions of replica.lua only after an error.
 var lookSetText = infoFieldText + evictionText + lookText + setText + replicaText + "return readonly(set) or set\n"
