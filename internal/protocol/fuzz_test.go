@@ -490,7 +490,11 @@ func matchesQueue(a Answer, sent []exchange) bool {
 
 // lastTTL returns the time to live in the last reply, or 0 if the reply contains none.
 func lastTTL(sent []exchange) time.Duration {
-	switch _, ttl := numbers(sent[len(sent)-1].reply); {
+	last := sent[len(sent)-1]
+	waits := strings.HasSuffix(command(last), "wait") || command(last) == "claim"
+	switch state, ttl := numbers(last.reply); {
+	case waits && state == 0 && ttl == 0: // the key is about to expire, and an Answer.TTL of 0 would mean unknown
+		return time.Millisecond
 	case ttl == -1:
 		return NoExpiry
 	case ttl < 0:
