@@ -12,7 +12,7 @@ jobs:
   test:
     name: today's Go
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     env:
       REDLATCH_DOCKER: require # fail if the container tests cannot run
     steps:
