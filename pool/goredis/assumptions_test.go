@@ -3,7 +3,6 @@ package goredis_test
 import (
 	"context"
 	"net"
-	"reflect"
 	"testing"
 	"time"
 
@@ -55,18 +54,12 @@ func TestAssumedFieldOfAZeroClient(t *testing.T) {
 
 func TestAssumedFieldOfAnAutoPipeliner(t *testing.T) {
 	client := newClient(t, protocoltest.NewServer(t).Addr())
-	behind := driver.Pipelined(pipeliner(t, client, "AutoPipeline"))
+	behind := driver.Pipelined(pipeliner(t, client.AutoPipeline))
 	drivertest.Assume(t, "an AutoPipeliner has its client in the private field pipeliner", behind == client, true)
 }
 
 func TestAssumedErrorOfAFullPool(t *testing.T) {
-	options := &redis.Options{Addr: protocoltest.NewServer(t).Addr(), PoolSize: 2, MaxRetries: -1, ReadTimeout: time.Hour}
-	limit := reflect.ValueOf(options).Elem().FieldByName("MaxActiveConns")
-	if !limit.IsValid() {
-		t.Skip("this version of go-redis has no MaxActiveConns")
-	}
-	limit.SetInt(1)
-	client := redis.NewClient(options)
+	client := redis.NewClient(&redis.Options{Addr: protocoltest.NewServer(t).Addr(), PoolSize: 2, MaxActiveConns: 1, MaxRetries: -1, ReadTimeout: time.Hour})
 	node := opened(t, client)
 	only := client.Conn()
 	defer only.Close()

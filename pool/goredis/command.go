@@ -14,7 +14,7 @@ import (
 // [driver.Unwrap].
 func command(client redis.UniversalClient, own []any) func(context.Context, []any) (goredis.Command, func() (any, error)) {
 	methods, direct, bare := driver.MethodsOf(client), isDirect(client), isBarePipeliner(client, own)
-	hides := bare && driver.Or(func() bool { return hidesValues(client) }, true)
+	hides := bare && hidesValues(client.(*redis.AutoPipeliner))
 	return func(ctx context.Context, args []any) (goredis.Command, func() (any, error)) {
 		if hides {
 			ctx = valueless{ctx}

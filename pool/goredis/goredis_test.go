@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"reflect"
 	"testing"
 	"time"
 
@@ -45,22 +44,13 @@ func plain(options redis.UniversalOptions) goredistest.Kind {
 	}
 }
 
-// resp2 returns options for the RESP2 protocol. The first versions of go-redis v9 do not have the
-// option Protocol.
-func resp2() (options redis.UniversalOptions) {
-	if protocol := reflect.ValueOf(&options).Elem().FieldByName("Protocol"); protocol.IsValid() {
-		protocol.SetInt(2)
-	}
-	return options
-}
-
 // wrapped is a client whose type is not defined by go-redis.
 type wrapped struct{ redis.UniversalClient }
 
 var kinds = map[string]goredistest.Kind{
 	"plain":                 plain(redis.UniversalOptions{}),
 	"ContextTimeoutEnabled": plain(redis.UniversalOptions{ContextTimeoutEnabled: true}),
-	"RESP2":                 plain(resp2()),
+	"RESP2":                 plain(redis.UniversalOptions{Protocol: 2}),
 	"no retries":            plain(redis.UniversalOptions{MaxRetries: -1}),
 	// After PoolSize dials have failed, go-redis waits for a second before it dials again.
 	"limited": plain(redis.UniversalOptions{PoolSize: 1, PoolTimeout: time.Minute, MaxRetries: -1, Dialer: goredistest.DialToTheEnd}),

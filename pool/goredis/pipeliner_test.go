@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"regexp"
 	"runtime/pprof"
 	"slices"
@@ -24,13 +23,14 @@ import (
 	"github.com/redlatch/redlatch/pool/goredis"
 )
 
-// pipeliner calls a method such as AutoPipeline. It skips the test if this version of go-redis lacks the method.
-func pipeliner(t testing.TB, client redis.UniversalClient, name string) redis.UniversalClient {
-	method := reflect.ValueOf(client).MethodByName(name)
-	if !method.IsValid() {
-		t.Skip("this version of go-redis has no AutoPipeliner")
+// pipeliner returns the result of a method such as AutoPipeline.
+func pipeliner(t testing.TB, method func() (*redis.AutoPipeliner, error)) *redis.AutoPipeliner {
+	t.Helper()
+	p, err := method()
+	if err != nil {
+		t.Fatal(err)
 	}
-	return method.Call(nil)[0].Interface().(redis.UniversalClient)
+	return p
 }
 
 // eachPipeliner runs f with each kind of AutoPipeliner. The function connect returns one for an address.
@@ -47,7 +47,10 @@ func eachPipeliner(t *testing.T, f func(t *testing.T, connect func(addr string, 
 				for _, h := range hooks {
 					client.AddHook(h)
 				}
-				return pipeliner(t, client, method)
+				if method == "AsyncAutoPipeline" {
+					return pipeliner(t, client.AsyncAutoPipeline)
+				}
+				return pipeliner(t, client.AutoPipeline)
 			})
 		})
 	}
@@ -175,7 +178,7 @@ func TestLockPassesAHungPipeline(t *testing.T) {
 func TestReleaseInAutoPipelineOfCluster(t *testing.T) {
 	server := protocoltest.NewServer(t)
 	server.RefuseHelperKeys("ERR several keys")
-	client := pipeliner(t, newCluster(t, server.Addr()), "AutoPipeline")
+	client := pipeliner(t, newCluster(t, server.Addr()).AutoPipeline)
 	release := lockRequest(protocol.Release, "lock")
 	release.HandOver = true
 	for _, node := range []pool.Pool{goredis.NewPool(client), goredis.NewPool(wrapped{client})} {
@@ -211,16 +214,11 @@ func TestFullDuplexKeepsValues(t *testing.T) {
 			t.Error("a hook has not seen the tenant")
 		}
 	}})
-	method := reflect.ValueOf(client).MethodByName("AutoPipelineWithOptions")
-	if !method.IsValid() {
-		t.Skip("this version of go-redis has no AutoPipeliner")
+	duplex, err := client.AutoPipelineWithOptions(&redis.AutoPipelineOptions{FullDuplex: true})
+	if err != nil {
+		t.Fatal(err)
 	}
-	options := reflect.New(method.Type().In(0).Elem())
-	if !options.Elem().FieldByName("FullDuplex").IsValid() {
-		t.Skip("this version of go-redis has no FullDuplex")
-	}
-	options.Elem().FieldByName("FullDuplex").SetBool(true)
-	node := goredis.NewPool(method.Call([]reflect.Value{options})[0].Interface().(redis.UniversalClient))
+	node := goredis.NewPool(duplex)
 	req := lockRequest(protocol.Check, "lock")
 	for _, req.Detour = range []bool{false, true} {
 		if a, err := node.Ask(context.WithValue(t.Context(), tenant{}, "a"), req); a.State != protocol.Absent || err != nil {
@@ -234,7 +232,7 @@ func TestAutoPipelineWithHooks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			drivertest.RunPrefix(t, func(t testing.TB, addr string, h drivertest.Hook) pool.Pool {
-				return goredis.NewPool(pipeliner(t, newClient(t, addr, hook{h, true, texts}), "AutoPipeline"))
+				return goredis.NewPool(pipeliner(t, newClient(t, addr, hook{h, true, texts}).AutoPipeline))
 			})
 		})
 	}

@@ -91,7 +91,7 @@ func TestRecurringValue(t *testing.T) {
 	}
 	t.Run("AutoPipeline", func(t *testing.T) {
 		drivertest.RunRecurring(t, func(t testing.TB, addr string) pool.Pool {
-			return goredis.NewPool(pipeliner(t, newClient(t, addr), "AutoPipeline"))
+			return goredis.NewPool(pipeliner(t, newClient(t, addr).AutoPipeline))
 		})
 	})
 }
@@ -165,7 +165,7 @@ func TestKeepsOneConnection(t *testing.T) {
 func TestReadTimeout(t *testing.T) {
 	client := redis.NewClient(&redis.Options{ReadTimeout: time.Minute})
 	defer client.Close()
-	for _, p := range []pool.Pool{goredis.NewPool(wrapped{client}), goredis.NewBatchingPool(client), goredis.NewPool(pipeliner(t, client, "AutoPipeline"))} {
+	for _, p := range []pool.Pool{goredis.NewPool(wrapped{client}), goredis.NewBatchingPool(client), goredis.NewPool(pipeliner(t, client.AutoPipeline))} {
 		commander := p.(interface{ Commander() protocol.Commander }).Commander()
 		if got := commander.(interface{ ReadTimeout() time.Duration }).ReadTimeout(); got != time.Minute {
 			t.Errorf("got %v, want a minute", got)

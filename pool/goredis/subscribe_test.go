@@ -40,12 +40,12 @@ func newCluster(t *testing.T, addr string) *redis.ClusterClient {
 	return c
 }
 
-// wrappersOf returns pools for wrappers of client. One of them is the AutoPipeliner, if this version of go-redis has it.
+// wrappersOf returns pools for wrappers of client. One of them is the AutoPipeliner.
 func wrappersOf(t *testing.T, client redis.UniversalClient) []pool.Pool {
-	pools := []pool.Pool{goredis.NewPool(wrapped{client}), goredis.NewBatchingPool(&wrapped{wrapped{client}})}
-	if method := reflect.ValueOf(client).MethodByName("AutoPipeline"); method.IsValid() {
-		pipeliner := method.Call(nil)[0].Interface().(redis.UniversalClient)
-		pools = append(pools, goredis.NewPool(pipeliner), goredis.NewPool(wrapped{pipeliner}))
+	auto := pipeliner(t, client.AutoPipeline)
+	pools := []pool.Pool{
+		goredis.NewPool(wrapped{client}), goredis.NewBatchingPool(&wrapped{wrapped{client}}),
+		goredis.NewPool(auto), goredis.NewPool(wrapped{auto}),
 	}
 	for _, p := range pools {
 		drivertest.WantNotifications(t, reflect.TypeOf(p.(protocol.Identified).ID()).String(), p)

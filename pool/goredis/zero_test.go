@@ -1,7 +1,6 @@
 package goredis_test
 
 import (
-	"reflect"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -16,8 +15,7 @@ func TestZeroClients(t *testing.T) {
 }
 
 func TestZeroAutoPipeliner(t *testing.T) {
-	working := pipeliner(t, newClient(t, protocoltest.NewServer(t).Addr()), "AutoPipeline")
-	runZero(t, reflect.New(reflect.TypeOf(working).Elem()).Interface().(redis.UniversalClient))
+	runZero(t, new(redis.AutoPipeliner))
 }
 
 // runZero tests each client on its own, and inside a mock.
