@@ -9,8 +9,8 @@ import (
 )
 
 // cmdable is the only declaration that just one twin has.
-const cmdable = `// Cmdable is the subset of valkeycompat.Cmdable (version 1.0.72 or newer) that this package needs. Declaring it here
-// avoids importing valkeycompat.
+const cmdable = `// Cmdable is the subset of valkeycompat.Cmdable that this package needs. Declaring it here avoids importing
+// valkeycompat.
 type Cmdable interface{ Client() valkey.Client }
 
 `

@@ -41,7 +41,7 @@ func (c *commander) explain(once bool, err error) error {
 	}
 	// The command may have been sent even if err is ErrClosing, because closing the client also fails the commands in
 	// progress with that error.
-	return driver.ClientClosedOf(c.client.Own, err)
+	return driver.ClientClosed(err)
 }
 
 // recoverCrossSlot turns a panic about keys in different slots into the error reply of a Redis Cluster. The command

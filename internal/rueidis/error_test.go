@@ -9,22 +9,18 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// These types have the names and the field of the libraries' types.
-type (
-	sentinelClient struct{ stop uint32 }
-	singleClient   struct{ stop uint32 }
-)
+// A singleClient has the name and the field of the libraries' type.
+type singleClient struct{ stop uint32 }
 
 // Each client returns the same error for every command.
-func TestClosedOrFailingOver(t *testing.T) {
+func TestClosedOrUnreachable(t *testing.T) {
 	closing := errors.New("rueidis client is closing or unable to connect redis")
 	for name, test := range map[string]struct {
 		own    []any
 		err    error
 		closed bool
 	}{
-		"Sentinel has no master yet":   {[]any{&sentinelClient{stop: 0}}, closing, false},
-		"closed client of Sentinel":    {[]any{&sentinelClient{stop: 1}}, closing, true},
+		"closed client":                {[]any{&singleClient{stop: 1}}, closing, true},
 		"server of a closed cluster":   {[]any{&singleClient{stop: 0}}, closing, true},
 		"closed client that is hidden": {nil, closing, true},
 		"replaced by its wrapper":      {[]any{&singleClient{stop: 1}}, dial(syscall.ECONNREFUSED), false},
@@ -38,5 +34,20 @@ func TestClosedOrFailingOver(t *testing.T) {
 		if !errors.Is(err, test.err) || errors.Is(err, pool.ErrClientClosed) != test.closed {
 			t.Errorf("%s: got %#v, want the client's error, and ErrClientClosed %t", name, err, test.closed)
 		}
+	}
+}
+
+// A Sentinel client closes the connections to the former master, which fails the commands that are under way.
+func TestFailoverIsNotAClosedClient(t *testing.T) {
+	closing := errors.New("rueidis client is closing or unable to connect redis")
+	c := newCommander(Client{Do: func(_ context.Context, args []any, _ bool) (any, error) {
+		if args[0] == "GET" {
+			return nil, closing
+		}
+		return int64(0), nil
+	}})
+	_, _, err := c.Do(t.Context(), 0, "GET", "name")
+	if !errors.Is(err, pool.ErrClosed) || errors.Is(err, pool.ErrClientClosed) {
+		t.Errorf("got %#v, want ErrClosed without ErrClientClosed", err)
 	}
 }

@@ -1,7 +1,6 @@
 package rueidis_test
 
 import (
-	"errors"
 	"reflect"
 	"testing"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/internal/rueidis/rueidistest"
-	"github.com/redlatch/redlatch/pool"
 	driver "github.com/redlatch/redlatch/pool/rueidis"
 )
 
@@ -39,8 +37,6 @@ func TestAssumedPrivateNames(t *testing.T) {
 			own := common.UnwrapAny(reflect.ValueOf(client))
 			drivertest.Assume(t, "a client is one struct of the library's main package", len(own), 1)
 			drivertest.Assume(t, "the private type of a cluster client is clusterClient", common.HasCluster(own), kind == "cluster")
-			failsOver := errors.Is(common.ClientClosedOf(own, rueidis.ErrClosing), pool.ErrClosed)
-			drivertest.Assume(t, "the private type of a Sentinel client is sentinelClient", failsOver, kind == "sentinel")
 			drivertest.Assume(t, "the private field stop of an open client is 0", !common.Stopped(own), true)
 			client.Close()
 			drivertest.Assume(t, "Close sets the private field stop, of type uint32", common.Stopped(own), true)

@@ -25,8 +25,7 @@ import (
 // BlockingPoolSize. The pool closes them afterwards.
 //
 // Dead connections delay calls until the client's own timeout if the client has many idle connections
-// for blocking commands, or if a master of a Redis Cluster is silent. Behind Sentinel, a failover can
-// look like a closed client if a wrapper hides a client of an old version, such as 1.0.72.
+// for blocking commands, or if a master of a Redis Cluster is silent.
 //
 // If the server has become a replica, and a new connection reaches a master, the pool closes the
 // connections to the replica.

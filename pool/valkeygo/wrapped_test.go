@@ -22,7 +22,7 @@ func (h hooked) Do(ctx context.Context, cmd valkey.Completed) (result valkey.Val
 	sent := false
 	err := h.around(ctx, []valkey.Completed{cmd}, func(ctx context.Context) { result, sent = h.Client.Do(ctx, cmd), true })
 	if !sent {
-		return h.Client.Do(failed{ctx, err}, cmd)
+		return valkey.NewErrorResult(err)
 	}
 	return result
 }
@@ -42,15 +42,6 @@ func (h hooked) around(ctx context.Context, cmds []valkey.Completed, next func(c
 	}
 	return h.hook.AroundWords(ctx, cmds[0].Commands(), func(ctx context.Context) error { return h.around(ctx, cmds[1:], next) })
 }
-
-// A failed context makes the client return err without sending the command. Older versions of the
-// library have no constructor for such a result.
-type failed struct {
-	context.Context
-	err error
-}
-
-func (f failed) Err() error { return f.err }
 
 func TestWrapped(t *testing.T) {
 	drivertest.Run(t, func(t testing.TB, addr string, h drivertest.Hook) pool.Pool {

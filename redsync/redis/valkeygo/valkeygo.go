@@ -14,8 +14,8 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-// Cmdable is the subset of valkeycompat.Cmdable (version 1.0.72 or newer) that this package needs. Declaring it here
-// avoids importing valkeycompat.
+// Cmdable is the subset of valkeycompat.Cmdable that this package needs. Declaring it here avoids importing
+// valkeycompat.
 type Cmdable interface{ Client() valkey.Client }
 
 // NewPool returns a pool that uses the given client. Pass the pool to redsync.New. If delegate is nil, NewPool returns
