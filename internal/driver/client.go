@@ -27,7 +27,7 @@ func PoolSize(client any) int {
 	}
 	options := result(v.MethodByName("Options"))
 	size := number(options, "PoolSize")
-	if active := number(options, "MaxActiveConns"); active > 0 { // the first versions of go-redis v9 lack this option
+	if active := number(options, "MaxActiveConns"); active > 0 { // only go-redis 9 has this option
 		return min(size, active)
 	}
 	return size
@@ -87,7 +87,7 @@ func Idle(client any) int {
 		return AssumedIdle
 	}
 	reported := func() int { return number(v.MethodByName("PoolStats").Call(nil)[0], "IdleConns") }
-	return Or(reported, SharedIdle(original(client)))
+	return Or(reported, AssumedIdle)
 }
 
 // Checkouts returns how often a client of go-redis with one server has handed out a connection. It returns 0 if
@@ -106,7 +106,7 @@ func HasCluster(clients []any) bool {
 // client sends all commands to one of several independent servers, and switches between them.
 func HasMultiDB(clients []any) bool { return hasGoRedis(clients, "MultiDBClient") }
 
-// hasGoRedis finds a client by the name of its type, because not every version of go-redis has the type. The clients
+// hasGoRedis finds a client by the name of its type, because this package does not import go-redis. The clients
 // come from [Unwrap] or [UnwrapAny].
 func hasGoRedis(clients []any, name string) bool {
 	return slices.ContainsFunc(clients, func(c any) bool {

@@ -10,8 +10,8 @@ import (
 )
 
 // ClientClosed wraps the error that a closed client returns, so that it also matches [pool.ErrClientClosed]. It returns
-// other errors unchanged. ClientClosed compares the text of err, because some versions of the client libraries do not
-// export these errors.
+// other errors unchanged. ClientClosed compares the text of err, because this package imports no client library, and
+// redigo does not export its error.
 //
 // An open client returns the same error if it drops a server while a command is under way, as after a failover. The
 // result is therefore only a suspicion, which a [Sender] checks.

@@ -8,8 +8,7 @@ import (
 )
 
 // Redsync calls only a few methods of a client, so a program's client can lack all others. A wrapper that embeds a nil
-// interface then panics, and so does a mock. In go-redis 9.15 to 9.17, even a result of WithTimeout panics in PoolStats and
-// Subscribe. Each call of such a method therefore passes through this file.
+// interface then panics, and so does a mock. Each call of such a method therefore passes through this file.
 //
 // The methods that redsync calls, such as SetNX and Eval, must not do that: a panic in them is a bug of the program.
 

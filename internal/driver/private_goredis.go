@@ -29,7 +29,7 @@ func original(client any) any {
 }
 
 // SharedIdle returns the number of idle connections behind a result of [SharedClient], or AssumedIdle. It serves a
-// client of go-redis whose method PoolStats panics.
+// wrapper of go-redis whose method PoolStats panics.
 //
 // Without the field, calls through such a client try too few or too many connections if the server is silent.
 func SharedIdle(shared any) int {

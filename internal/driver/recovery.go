@@ -13,8 +13,9 @@ import (
 // reloadPause is the minimum time between two reloads of a cluster's slots.
 const reloadPause = time.Second
 
-// A Recovery makes the client of a Redis Cluster reload its slots if a master may be gone. Go-redis up to v9.23 would
-// keep dialling a dead master for a minute. After Use and Share, a Recovery is safe for concurrent use.
+// A Recovery makes the client of a Redis Cluster reload its slots if a master may be gone. Go-redis 9 can keep
+// using a silent master for up to a minute, and go-redis 8 even keeps dialling a dead one. After Use and Share, a
+// Recovery is safe for concurrent use.
 type Recovery struct {
 	Reload   func(context.Context) // nil unless the client is a cluster client of go-redis
 	PoolSize int                   // see [protocol.Sized]

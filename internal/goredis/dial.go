@@ -8,7 +8,7 @@ import (
 	"github.com/redlatch/redlatch/internal/driver"
 )
 
-// Go-redis dials for up to 2 s before it reports that a server is down, and hides the reason from a command that ends
+// Go-redis dials for about 0.4 s before it reports that a server is down, and hides the reason from a command that ends
 // earlier. The driver therefore dials once for all commands. The result explains their errors, but ends no command.
 
 // tryToConnect implements [driver.Sender.Overdue].

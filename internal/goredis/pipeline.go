@@ -32,7 +32,7 @@ func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands [
 			continue
 		}
 		reply, err := cmd.Result()
-		if reply == nil { // if go-redis v9.0 cannot connect, only exec returns the error
+		if reply == nil { // if a hook rejects the pipeline, only exec returns the error
 			err = cmp.Or(err, failure)
 		}
 		results[i] = c.conclude(reply, err, marks[i], connected)

@@ -81,7 +81,7 @@ func TestPipelineLeavesReplica(t *testing.T) {
 	}
 }
 
-// If go-redis v9.0 cannot connect, only Exec returns the error, and the commands have neither a reply
+// If a hook rejects a pipeline, only Exec returns the error, and the commands have neither a reply
 // nor an error. DoAll must not take this for a nil reply, which would mean that another client holds
 // the lock.
 func TestPipelineStoresNoError(t *testing.T) {

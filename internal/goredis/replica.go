@@ -8,7 +8,7 @@ import (
 	"github.com/redlatch/redlatch/internal/driver"
 )
 
-// dropsConnection reports whether every version of go-redis closes the connection after err. Older versions do not
+// dropsConnection reports whether both go-redis 8 and 9 close the connection after err. Go-redis 8 does not
 // recognize a READONLY error in the wording of Redis 6 for scripts.
 func (c Client) dropsConnection(err error) bool {
 	refusal := c.refusal(err)

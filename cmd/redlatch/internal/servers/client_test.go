@@ -52,7 +52,7 @@ func (n *network) open(t *testing.T, address string, nodeTimeout time.Duration) 
 		}
 		client, server := net.Pipe()
 		if strings.HasPrefix(address, "hung:") {
-			go n.hang(server)
+			go io.Copy(io.Discard, server)
 		} else {
 			go n.serve(server)
 		}
@@ -65,13 +65,6 @@ func (n *network) open(t *testing.T, address string, nodeTimeout time.Duration) 
 		time.Sleep(time.Hour) // lets the goroutines of go-redis end
 	})
 	return c
-}
-
-// hang reads from conn until the test ends. Go-redis 9.22 leaves its connection to a hung Sentinel open.
-func (n *network) hang(conn net.Conn) {
-	defer conn.Close()
-	go io.Copy(io.Discard, conn)
-	<-n.closed
 }
 
 func (n *network) serve(conn net.Conn) {
