@@ -133,8 +133,8 @@ func (req *Request) arguments(h helpers) int {
 	return ofHandover
 }
 
-// queueLasts is the time to live that wait.lua sets for a wait queue. Processes of 0.9.0 can share the queue, and would read a
-// longer time as the mark of stored format 2, whose polling clients announce no polls.
+// queueLasts is the time to live that wait.lua sets for a wait queue. A queue of stored format 2 has the full QueueTTL, but no
+// script reads a queue's time to live.
 const queueLasts = QueueTTL - 300*time.Millisecond
 
 // Exclusion: the key must last for at least the expiry from which the validity is computed.
