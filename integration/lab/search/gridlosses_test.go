@@ -1,8 +1,10 @@
 package search
 
+// These are parts of the entries in integration/lab/limits.md.
 const (
-	singleCopy = "Calls with short deadlines fail more often after a stall or a dead connection"
-	noBooking  = "an expiry above 30 s.** Each handoff between processes then takes two round trips. " +
+	restartPause = "A client cannot know that the snapshot is complete, so it pauses"
+	singleCopy   = "Calls with short deadlines fail more often after a stall or a dead connection"
+	noBooking    = "an expiry above 30 s.** Each handoff between processes then takes two round trips. " +
 		"With a server 40 ms away, such a lock finishes about two thirds as many requests as with redsync"
 )
 
@@ -25,17 +27,5 @@ var acceptedLosses = map[string][]acceptedLoss{
 		{"/empty/(TryLock|DoNoWait)/", lockErrors, 10, restartPause},
 		{"/empty/(Lock|Do)1s/", lockErrors, 8.5, restartPause},
 		{"/empty/(Lock|Do)3s/", lockErrors, 6.5, restartPause},
-	},
-	"0.9.0": {
-		{"/empty/(TryLock|DoNoWait)/", lockErrors, 10, restartPause},
-		{"/empty/(Lock|Do)1s/", lockErrors, 8.5, restartPause},
-		{"/empty/(Lock|Do)3s/", lockErrors, 6.5, restartPause},
-		{"/empty/(Lock|Do)1s/", slowestFailure, 1.1, restartPause},
-		{"/empty/(Lock|Do)3s/", slowestFailure, 3.1, restartPause},
-		{"/empty/(Lock|Do)3s/", lockWait, 450, restartPause},
-		{"/empty/(Lock|Do)/quiet", lockWait, 2500, restartPause},
-		{"/empty/.*/leader", leaderless, 9, restartPause},
-		{"/failover/(Lock|Do)/(quiet|busy|idle|generated)", lockWait, 5200, failoverPause},
-		{"/failover/Lock/recurring", lockWait, 2700, failoverPause},
 	},
 }

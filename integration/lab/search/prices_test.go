@@ -12,17 +12,8 @@ import (
 // Only the last release has prices, so delete them when you replace the release in .ci/releases.
 var prices = map[string][]allowance{}
 
-// withoutPause lists the judges that do not pause after a restart or a failover.
-var withoutPause = []string{"redsync", "0.9.0"}
-
-// These are parts of the entries in integration/lab/limits.md.
-const (
-	restartPause  = "A client cannot know that the snapshot is complete, so it pauses"
-	failoverPause = "The calls that can outwait the pause still do so"
-)
-
-// A pausePrice accepts what the pause costs in some measures. That depends on the length of the run, so no fixed ceiling is
-// narrow. The ceiling is the judge's own figure if its outage lasts as long as the outage and the pause together.
+// A pausePrice accepts what the pause costs against redsync in some measures. That depends on the length of the run, so no
+// fixed ceiling is narrow. The ceiling is redsync's own figure if its outage lasts as long as the outage and the pause together.
 type pausePrice struct {
 	knobs    string // see [allowance]
 	measures []*measure

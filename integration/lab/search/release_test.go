@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -62,8 +61,9 @@ func build(t *testing.T, sources string) (program string, err error) {
 		must(t, err)
 		must(t, os.WriteFile(program+suffix, text, 0o600))
 	}
-	if err := replaceModules(program+".mod", sources); err != nil {
-		return "", err
+	replace := exec.Command("go", "mod", "edit", "-replace=github.com/redlatch/redlatch="+sources, program+".mod")
+	if out, err := replace.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("replacing the module of redlatch: %w\n%s", err, out)
 	}
 	cmd := exec.Command("go", "test", "-c", "-vet=off", "-mod=mod", "-modfile", program+".mod", "-o", program)
 	cmd.Env = append(cmd.Environ(), "GOWORK=off")
@@ -72,26 +72,6 @@ func build(t *testing.T, sources string) (program string, err error) {
 	}
 	return program, nil
 }
-
-// replaceModules makes a go.mod file take redlatch's modules from the given directory. The drivers of 0.9.0 are modules of
-// their own, so the list of modules comes from that directory too.
-func replaceModules(file, sources string) error {
-	text, err := os.ReadFile(filepath.Join(sources, "integration/go.mod"))
-	if err != nil {
-		return fmt.Errorf("the judge has no list of modules: use a later commit (%w)", err)
-	}
-	args := []string{"mod", "edit"}
-	for _, match := range localModule.FindAllStringSubmatch(string(text), -1) {
-		args = append(args, "-replace="+match[1]+"="+filepath.Join(sources, match[2]))
-	}
-	if out, err := exec.Command("go", append(args, file)...).CombinedOutput(); err != nil {
-		return fmt.Errorf("replacing the modules of redlatch: %w\n%s", err, out)
-	}
-	return nil
-}
-
-// localModule matches the module and the directory in a replace directive.
-var localModule = regexp.MustCompile(`(\S+) => \.\./(\S*)`)
 
 // playerIn starts a program from [build], which runs until the test ends.
 func playerIn(t *testing.T, program string) player {

@@ -16,11 +16,6 @@ func TestPricesAreNewerThanTheLastRelease(t *testing.T) {
 			t.Errorf("%s is not the last release: delete its prices", version)
 		}
 	}
-	for _, name := range withoutPause {
-		if name != "redsync" && name != last {
-			t.Errorf("%s is not the last release: delete it from the judges without a pause", name)
-		}
-	}
 	for _, p := range prices[last] {
 		checkStatement(t, p.statement)
 		if !isNarrow(p) {

@@ -62,7 +62,7 @@ func newStandard(name string) *standard {
 func (std *standard) isRedsync() bool { return std.kind == original }
 
 // lacksPause reports whether the prices of the pause apply against the standard.
-func (std *standard) lacksPause() bool { return slices.Contains(withoutPause, std.name) && !*control }
+func (std *standard) lacksPause() bool { return std.isRedsync() && !*control }
 
 func (std *standard) String() string {
 	if std.isRedsync() {
