@@ -124,3 +124,30 @@ func TestAcquireFindsItsKeyAfterARestartWithData(t *testing.T) {
 		w.WantNoKeys()
 	})
 }
+
+// After a failover, the client's shared connection is dead. The hedge takes a detour, but only looks at the new server.
+func TestRepetitionOnANewServerAvoidsTheDeadConnection(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		var replaced atomic.Bool
+		w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (a protocol.Answer, err error) {
+			server := "old"
+			if replaced.Load() {
+				server = "new"
+				if !req.Detour && req.Op == protocol.Acquire {
+					<-ctx.Done()
+					return a, ctx.Err()
+				}
+			}
+			if look := req.Look; look == "" || look == protocol.AnyServer || look == server {
+				req.Look = ""
+				a, err = w.Nodes[0].Ask(ctx, req)
+			}
+			a.Server, a.Origin = server, &protocol.Origin{Run: server, Loaded: true}
+			return a, err
+		}))
+		w.Must(tryAndUnlock(w))
+		replaced.Store(true)
+		w.WantWithin(600*time.Millisecond, func() { w.Must(tryAndUnlock(w)) })
+		time.Sleep(time.Minute) // the pending releases end
+	})
+}
