@@ -86,7 +86,6 @@ func (p *permits) send(ctx context.Context, r protocol.PermitRequest) {
 	p.inbox.checkSubscriptions(&p.last.Tally)
 
 	var notifying quorum.Set
-	free := p.rules.Permits
 	now := time.Now()
 	var expires time.Time // of the first permit
 	place := 0
@@ -101,18 +100,34 @@ func (p *permits) send(ctx context.Context, r protocol.PermitRequest) {
 		if a.Permits.Next > 0 {
 			expires = earliest(expires, now.Add(a.Permits.Next))
 		}
-		free = min(free, a.Permits.Free)
 		place = max(place, a.Permits.Place)
 		p.head = max(p.head, a.Permits.Head)
 		p.distribute(quorum.Set(0).With(i), a.Permits.Offers)
 	}
-	p.free += free
+	p.free += p.countFree()
 	learns := bySchedule
 	if p.nodes.Rule.Judge(quorum.Votes{Yes: notifying}) == quorum.Won {
 		learns = byNotices
 	}
 	p.view.addWindow(now, place, learns, expires)
 	p.membership.recordValues(p.head)
+}
+
+// countFree returns how many permits count as free after the latest answers. The nodes can disagree, because a node may have lost
+// its data, or may have the keys of tries that are about to fail. A call that can ask again trusts the lowest count. The last
+// try trusts the highest one, so that no single node makes the call fail.
+func (p *permits) countFree() int {
+	fewest, most := p.rules.Permits, 0
+	for _, a := range p.last.Answers {
+		if a.Permits != nil {
+			fewest = min(fewest, a.Permits.Free)
+			most = max(most, a.Permits.Free)
+		}
+	}
+	if p.tries.isLast() {
+		return most
+	}
+	return fewest
 }
 
 // distribute passes the offers of a node to the goroutines that they are for.

@@ -167,6 +167,31 @@ func TestSimultaneousCallsFindAllFreePermits(t *testing.T) {
 	}
 }
 
+// Node 2 has the keys of failed tries for both permits. A rival acquires the permit that the other nodes have just offered.
+func TestTryFindsAPermitThatOneNodeCountsAsTaken(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		take := func(node, permit int) {
+			key := protocol.PermitKey(locktest.Name, permit)
+			_, err := w.Nodes[node].Ask(w.Context(), protocol.Request{Op: protocol.Acquire, Name: key, Value: "rival", Expiry: time.Hour})
+			w.Must(err)
+		}
+		take(2, 0)
+		take(2, 1)
+		for _, faulty := range w.Faulty[:2] { // node 2 answers first
+			faulty.Delay(0, time.Millisecond)
+		}
+		time.AfterFunc(time.Millisecond/2, func() {
+			take(0, 0)
+			take(1, 0)
+		})
+		m := w.NewMutex(redlatch.WithPermits(2))
+		w.Must(m.TryLock(w.Context()))
+		if got := m.Permit(); got != 1 {
+			w.Errorf("got the permit %d, want 1", got)
+		}
+	})
+}
+
 func TestPermitOfCrashedHolderReturns(t *testing.T) {
 	for name, process := range permitDeployments {
 		t.Run(name, func(t *testing.T) {
