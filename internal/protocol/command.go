@@ -26,6 +26,9 @@ func (req *Request) helpers() helpers {
 	if req.Op == Acquire && (req.Wait || req.AsReader) || req.Op == Release && (req.HandOver || req.Again || req.RetainAs != "") || req.Permits != nil {
 		h |= withQueue
 	}
+	if req.Leaves {
+		h |= withQueue
+	}
 	if req.Op == Acquire && req.Fenced || (req.Op == Acquire || req.Op == Extend) && req.Fence > 0 {
 		h |= withCounter
 	}
@@ -97,6 +100,9 @@ func (req *Request) command(k *lockKeys, h helpers, booking string) (*Script, []
 	case req.Op == Check && req.Lengthen:
 		s = &checkScript
 		c = append(c, req.milliseconds())
+	case req.Leaves && h&withQueue != 0:
+		s = &checkScript
+		c = append(c, int64(0), req.Inbox) // 0 lengthens no key
 	case req.Op == Check:
 		s = &checkScript
 	case req.RetainAs != "":
@@ -208,10 +214,13 @@ func (req Request) QueueScript() (s Script, keysAndArgs []any, ok bool) {
 
 // QueueAnswer converts the reply of a script from [Request.QueueScript] into an Answer.
 func (req Request) QueueAnswer(reply any) (Answer, error) {
-	if req.Op != Acquire {
-		return req.stateAnswer(reply)
+	switch req.Op {
+	case Acquire:
+		return req.looked(reply, req.waitAnswer)
+	case Check:
+		return req.stateAndTTL(reply, nil)
 	}
-	return req.looked(reply, req.waitAnswer)
+	return req.stateAnswer(reply)
 }
 
 // unwritable is the place that wait.lua and claim.lua report for Answer.Unwritable.

@@ -101,7 +101,7 @@ func (req *Request) stateAnswer(reply any) (Answer, error) {
 }
 
 // stateAndTTL builds an Answer from a script's reply, which consists of a state and a time to live.
-func (c *conversation) stateAndTTL(reply any, err error) (Answer, error) {
+func (req *Request) stateAndTTL(reply any, err error) (Answer, error) {
 	if err != nil {
 		return Answer{}, err
 	}
@@ -113,7 +113,7 @@ func (c *conversation) stateAndTTL(reply any, err error) (Answer, error) {
 			return Answer{State: state, TTL: ttl}, nil
 		}
 	}
-	return Answer{}, unexpected(c.Op, reply)
+	return Answer{}, unexpected(req.Op, reply)
 }
 
 func stateOf(n int64) (State, bool) {

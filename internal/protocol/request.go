@@ -23,7 +23,7 @@ const (
 	Extend
 	// Release deletes the key if the key holds Value.
 	Release
-	// Check reports whether the key holds Value. Without Request.Lengthen, it changes nothing.
+	// Check reports whether the key holds Value. Without Request.Lengthen or Request.Leaves, it changes nothing.
 	Check
 )
 
@@ -86,6 +86,12 @@ type Request struct {
 	// sooner. The same applies to the entry of a reader. Answer.TTL is the time to live afterwards. Such
 	// a Check creates no key, and shortens none. A node may ignore this field.
 	Lengthen bool
+
+	// Leaves makes a Check remove the client from the wait queue of the lock. The field Inbox applies.
+	// Unlike a Release with Again, such a Check never deletes the key, so the holder of the lock can
+	// send it. It notifies no client. The request must not have Lengthen, AsReader or Permits. A node
+	// may ignore this field.
+	Leaves bool
 
 	// Wait adds the client to the wait queue of the lock if an Acquire fails because the key
 	// exists. Waited, the time that the client has spent waiting so far, determines the client's
@@ -321,6 +327,8 @@ func (req *Request) validate() error {
 		problem = "RetainAs must differ from Value"
 	case req.Permits != nil && (req.Op != Check || !req.Permits.valid()):
 		problem = "invalid request for permits"
+	case req.Leaves && (req.Op != Check || req.Lengthen || req.AsReader || req.Permits != nil):
+		problem = "only a plain check can have Leaves"
 	case req.Pass != nil && !req.validPass():
 		problem = "invalid release of a permit"
 	case req.AsReader && !req.validForReader():

@@ -112,7 +112,7 @@ var (
 	acquireScript  = script(role.Acquires, "38d6058b4abc10cc4bc70f0c1dfed6389e9f4298", acquireText)
 	extendScript   = script(role.Repeatable, "e611d04f5592629b5c0a55c1965c13f41207a61a", replicaText+extendText)
 	releaseScript  = script(role.Releases, "5673186c2744b21297d7d139b80a7790feb17507", replicaText+releaseText)
-	checkScript    = script(role.Repeatable, "ccb9cbda1f41c82363269aba9d42386472580206", replicaText+checkText)
+	checkScript    = script(role.Repeatable, "b69532289e5d650e40e878a0dbbc0a389fdb2917", replicaText+checkText)
 	waitScript     = script(role.Acquires, "e1fb17ea427b589aa954d549ae2db25d88a664d0", replicaText+deadlineText+inboxText+bookingText+waitText)
 	claimScript    = script(role.Acquires, "1ce7b745f0d2ee2e8355d3d5423c23d5c93ab85b", replicaText+claimText)
 	handoverScript = script(role.Releases, "123696fe4e9ec2beeec6469d74aa0665e6c19a5b", uncontendedText+replicaText+deadlineText+bookingText+handoverText)

@@ -114,6 +114,16 @@ func (s *server) handOver(t time.Duration, args []any) int64 {
 	return 1
 }
 
+// leavesQueue reports whether a command for check.lua has the key of the wait queue.
+func leavesQueue(args []any) bool { return args[2] == int64(2) }
+
+// checkAndLeave simulates the script check.lua for a client that leaves the wait queue.
+func (s *server) checkAndLeave(t time.Duration, args []any) []any {
+	value, inbox := args[5].(string), args[7].(string)
+	s.queue(lockIndex(args[3]), t).Leave(protocol.Request{Inbox: inbox, Value: value})
+	return s.check(t, []any{args[0], args[1], int64(1), args[3], value})
+}
+
 // grant sets a lock's key for a client that has booked the lock.
 func (s *server) grant(lock int, value string, ttl, t time.Duration) {
 	s.set(lock, value, ttl.Milliseconds(), t)

@@ -48,6 +48,13 @@ func RunQueue(t *testing.T, p pool.Pool) {
 	if a := wait("a"); a.State != protocol.Other || a.Place != 1 || a.Owner != "kept" {
 		t.Errorf("got %+v, want the first place, and a retained lock", a)
 	}
+	c.want(t, protocol.Yes, protocol.Request{Op: protocol.Check, Name: name, Value: "kept", Leaves: true}) // the key stays
+	wait("b")
+	c.want(t, protocol.Other, protocol.Request{Op: protocol.Check, Name: name, Value: "a", Leaves: true})
+	if a := wait("b"); a.Place != 1 {
+		t.Errorf("got %+v, want the first place, because the client ahead has left", a)
+	}
+	c.want(t, protocol.Other, protocol.Request{Op: protocol.Check, Name: name, Value: "b", Leaves: true})
 	hand("kept", "", "a")
 	c.want(t, protocol.Yes, protocol.Request{Op: protocol.Release, Name: name, Value: "a", HandOver: true})
 	c.want(t, protocol.Absent, protocol.Request{Op: protocol.Check, Name: name, Value: "b"})

@@ -110,6 +110,17 @@ func (s *Server) handOver(keys int, args []string) string {
 	return ":" + strconv.Itoa(number(a.State)) + "\r\n"
 }
 
+// checkAndLeave emulates check.lua with two keys. The caller holds s.mu.
+func (s *Server) checkAndLeave(args []string) string {
+	if len(args) < 5 {
+		return "-ERR check.lua with two keys has three arguments\r\n"
+	}
+	name, value, inbox := args[0], args[2], args[4]
+	q, _ := s.queue(args[1])
+	q.Leave(protocol.Request{Inbox: inbox, Value: value})
+	return s.runWithoutQueue(protocol.Request{Op: protocol.Check}, []string{name, value})
+}
+
 // retain emulates retain.lua. The script's keys are args[:keys]. The caller holds s.mu.
 func (s *Server) retain(keys int, args []string) string {
 	own := args[keys:]

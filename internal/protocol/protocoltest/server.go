@@ -262,6 +262,10 @@ func (s *Server) script(name string, keys int, args []string) string {
 		return s.handOver(keys, args)
 	case "retain":
 		return s.retain(keys, args)
+	case "check":
+		if keys == 2 {
+			return s.checkAndLeave(args)
+		}
 	}
 	op, ok := map[string]protocol.Op{"acquire": protocol.Acquire, "extend": protocol.Extend, "release": protocol.Release, "check": protocol.Check}[name]
 	if !ok {

@@ -1,8 +1,10 @@
 -- Reports whether a client has a lock, and for how long. Creates no key, and shortens none.
 --
 -- KEYS[1]  the lock's name
+-- KEYS[2]  its wait queue, only if the client leaves that queue: see wait.lua
 -- ARGV[1]  the value of the client that asks
--- ARGV[2]  the least time to live of that client's key, in milliseconds; without it, the script changes nothing
+-- ARGV[2]  the least time to live of that client's key, in milliseconds; without it, or with 0, the key stays as it is
+-- ARGV[3]  the inbox of a client that leaves, even if it does not listen there now
 --
 -- Reply: {state, ttl}
 --   state   1 the client has the lock, 0 another client has it, -1 there is no key
@@ -10,6 +12,9 @@
 --           run PTTL
 -- A replica replies with an error instead of 0 or -1: see replica.lua.
 
+if ARGV[3] then
+	redis.pcall('ZREM', KEYS[2], ARGV[3] .. ' ' .. ARGV[1], ' ' .. ARGV[1])
+end
 local value = redis.call('GET', KEYS[1])
 if not value then
 	return replica(value) or { -1, 0 }
