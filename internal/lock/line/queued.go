@@ -159,6 +159,7 @@ func (q *queued) ask(ctx context.Context) *lease.Failure {
 	q.call.record(&q.last)
 	if q.last.Won {
 		q.redsync.recordRelease(q.view, notices, &q.last.Tally, q.active.Value())
+		q.redsync.prepareRelease(ctx, q.active)
 	} else {
 		q.observe(ctx, entry)
 	}

@@ -1,9 +1,11 @@
 package line
 
 import (
+	"context"
 	"slices"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/protocol"
 )
@@ -40,6 +42,14 @@ func (c compat) recordRelease(before *view, notices []notice, t *round.Tally, va
 	case len(notices) > 0: // on a slow server, the reservation can expire before the request arrives
 	case c.expectsHandoff(before, time.Now()):
 		c.line.observations().record(c.rules.Name, (*observation).countSilentRelease)
+	}
+}
+
+// prepareRelease makes a winner leave the wait queues at once if its release will probably be silent. A node that has refused the
+// winner would otherwise keep the entry, and later reserve the lock for a client that is gone.
+func (c compat) prepareRelease(ctx context.Context, winner *lease.Lease) {
+	if c.releasedSilently() {
+		winner.Withdraw(ctx)
 	}
 }
 

@@ -180,6 +180,36 @@ func TestSilentReleasesBehindTheWinnersOfSplitVotes(t *testing.T) {
 	})
 }
 
+// winWithoutNode2 acquires the lock after a silent release that reaches node 2 last.
+func winWithoutNode2(w *locktest.World) *locktest.Waiter {
+	afterGap()
+	holder := holdElsewhere(w)
+	winner := w.StartLock(w.NewMutex(locktest.DropIn))
+	time.Sleep(silentHold)
+	w.Evict(0, 1)
+	<-winner.Done
+	w.Must(winner.Err)
+	synctest.Wait()
+	deleteKey(w, holder.Value())
+	return winner
+}
+
+func TestWinnerLeavesAllQueuesAfterSilentReleases(t *testing.T) {
+	for name, delay := range map[string]time.Duration{"prompt refusal": 0, "late refusal": 3 * time.Millisecond} {
+		t.Run(name, func(t *testing.T) {
+			locktest.Run(t, 3, func(w *locktest.World) {
+				silentTurn(w, locktest.DropIn)
+				silentTurn(w, locktest.DropIn)
+				w.Faulty[2].Delay(0, delay)
+				winner := winWithoutNode2(w)
+				time.Sleep(silentHold)
+				deleteKey(w, winner.Value())
+				w.WantNoQueues()
+			})
+		})
+	}
+}
+
 func TestHandoffSeparatesSilentReleases(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		for range 3 {

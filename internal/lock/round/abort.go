@@ -58,6 +58,30 @@ func (ns *Nodes) GiveBack(ctx context.Context, c *Claim, q request.Spec, granted
 	return true
 }
 
+// Withdraw sends the check q in the background to each of several nodes that may have c in its wait queue. It sends q once, and
+// the ledger keeps the entry, so the release still removes an entry that q has missed.
+func (ns *Nodes) Withdraw(ctx context.Context, c *Claim, q request.Spec) {
+	if len(ns.All) == 1 || !c.MayHaveEntry() { // a single node removes the entry when it grants the lock
+		return
+	}
+	r := ns.newRound(ctx, c, q)
+	r.timer.Stop() // no goroutine waits for the answers
+	for i := range ns.All {
+		r.repair(i, func() { r.withdraw(i) })
+	}
+}
+
+// withdraw implements Withdraw for node i. It runs in the node's lane, so the ledger contains the answer to the acquire.
+func (r *Round) withdraw(i int) {
+	n := r.nodes.All[i]
+	if !r.claim.ledger(i).MayHaveEntry() || n.Unavailable(r.ctx, &r.q) != nil {
+		return
+	}
+	r.nodes.Borrow(1)
+	defer r.nodes.Borrow(-1)
+	n.Send(r.ctx, &r.q, r)
+}
+
 // askSome sends q only to the given nodes. For each of the other nodes, it records errNothingToRelease. No quorum
 // depends on the answers, so q is never hedged.
 func (ns *Nodes) askSome(ctx context.Context, c *Claim, q request.Spec, some quorum.Set) (Tally, *Round) {

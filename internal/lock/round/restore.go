@@ -29,13 +29,13 @@ func (c *Claim) restore(ctx context.Context, n *node.Node, q *request.Spec, star
 	return a, err
 }
 
-// repair runs setKey after all earlier commands in the lane of node i, whose key is missing or too short. The node does not count
-// toward the quorum of r, but it can count the next time the lock is extended.
-func (r *Round) repair(i int, setKey func()) {
+// repair runs fix after all earlier commands in the lane of node i, whose key is missing or too short, or whose wait queue still
+// contains the holder. The node does not count toward the quorum of r, but it can count the next time the lock is extended.
+func (r *Round) repair(i int, fix func()) {
 	l := &r.claim.Lanes[i]
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	t := laneTask{Round: r, repair: setKey}
+	t := laneTask{Round: r, repair: fix}
 	if l.add(t) {
 		go l.drain(i, t)
 	}
