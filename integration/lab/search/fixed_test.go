@@ -3,7 +3,8 @@ package search
 // Without arguments, `make search` plays the seeds from 1 to lastFixedSeed.
 const lastFixedSeed = 100
 
-// An openFinding is a loss against redsync that one of these seeds shows, at least in some runs.
+// An openFinding is a loss against redsync that one of these seeds shows, at least in some runs. If both libraries acquire about
+// equally many locks, [acquiresMore] hides even a constant loss of dials or connections in most runs.
 type openFinding struct {
 	loss     string
 	measures []*measure
@@ -32,7 +33,7 @@ var openFindings = map[uint64]openFinding{
 	76: openIn("Do reports a failed release if a stall outlasts the validity of a lock with an expiry of 1 s", failedUnlocks),
 	78: openIn("more failed GETs with rueidis in a failover", failedGets),
 	92: openIn(renewalsSaturate, lostLocks),
-	93: openIn(callersLeave, commands),
+	93: openIn(callersLeave+", and "+probesStay, commands, dials, connections),
 }
 
 const (
