@@ -102,7 +102,7 @@ func (test scriptTest) play(t *testing.T, lock string) outcome {
 	if test.call != "" {
 		call = fmt.Sprintf(test.call, call)
 	}
-	h.start(fmt.Sprintf(`unset MAKEFLAGS MAKELEVEL; mkfifo pipe; touch result; { %s; } >stdout 2>stderr; status=$?
+	h.start(fmt.Sprintf(`unset MAKEFLAGS MAKELEVEL; exec 3>&-; mkfifo pipe; touch result; { %s; } >stdout 2>stderr; status=$?
 		%s gzip -cdf result >next; echo $status >status`, call, lock))
 	status := h.number("status")
 	h.await("the end of all processes but the daemons", func() bool {

@@ -88,10 +88,10 @@ const cellsAtOnce = 6
 func TestTable(t *testing.T) {
 	part := usualPart
 	switch {
-	case os.Getenv("RELEASE") == "true":
-		part = wholeTable
 	case testing.Short():
 		part = shortPart
+	case os.Getenv("RELEASE") == "true":
+		part = wholeTable
 	}
 	var plays sync.WaitGroup
 	slots := make(chan struct{}, cellsAtOnce)

@@ -2,7 +2,6 @@ package asone
 
 import (
 	"context"
-	"os"
 	"runtime"
 	"runtime/debug"
 	"testing"
@@ -49,13 +48,10 @@ func TestMain(m *testing.M) {
 }
 
 func TestTable(t *testing.T) {
-	for row, p := range programs {
+	for _, p := range programs {
 		t.Run(p.name, func(t *testing.T) {
 			judges := make(map[time.Duration]*record) // by the restart guard
-			for column, l := range layouts {
-				if !selected(row, column) {
-					continue
-				}
+			for _, l := range layouts {
 				t.Run(l.name, func(t *testing.T) {
 					if judges[l.guard] == nil {
 						judges[l.guard] = play(t, p, l.judge())
@@ -65,9 +61,4 @@ func TestTable(t *testing.T) {
 			}
 		})
 	}
-}
-
-// selected reports whether this run plays a cell. Without CI, it leaves out every third diagonal of the table.
-func selected(row, column int) bool {
-	return os.Getenv("CI") != "" || (row+column)%3 != 2
 }
