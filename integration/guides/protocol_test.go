@@ -75,7 +75,7 @@ func receivedCommands(t *testing.T, s *servers.Server) string {
 	for name, script := range protocol.Scripts() {
 		names = append(names, script.Hash, name+".lua")
 	}
-	inbox, times := regexp.MustCompile(`redlatch-\w{26}`), regexp.MustCompile(`\b\d+( 89700 queue)|\b\d{16}\b`)
+	inbox, times := regexp.MustCompile(`redlatch-\w{26}`), regexp.MustCompile(`\b\d+( 90000 queue)|\b\d{16}\b`)
 	var all strings.Builder
 	for {
 		line, err := redis.String(conn.Receive())

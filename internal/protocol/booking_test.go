@@ -44,7 +44,7 @@ func FuzzHandoff(f *testing.F) {
 }
 
 const (
-	shaBook  = "EVALSHA wait 3 k k:redlatch:{k}:queue k:redlatch:{k}:booking v 1500 in 2000000 89700 queue listens "
+	shaBook  = "EVALSHA wait 3 k k:redlatch:{k}:queue k:redlatch:{k}:booking v 1500 in 2000000 90000 queue listens "
 	shaGrant = "EVALSHA handover 3 k k:redlatch:{k}:queue k:redlatch:{k}:booking v "
 )
 

@@ -139,16 +139,12 @@ func (req *Request) arguments(h helpers) int {
 	return ofHandover
 }
 
-// queueLasts is the time to live that wait.lua sets for a wait queue. A queue of stored format 2 has the full QueueTTL, but no
-// script reads a queue's time to live.
-const queueLasts = QueueTTL - 300*time.Millisecond
-
 // Exclusion: the key must last for at least the expiry from which the validity is computed.
 func (req *Request) milliseconds() int64 { return int64(req.Expiry / time.Millisecond) }
 
 // appendWait appends the arguments of wait.lua that follow the value.
 func (req *Request) appendWait(c []any, h helpers, booking string) []any {
-	return append(c, req.milliseconds(), req.Inbox, req.Waited.Microseconds(), queueLasts.Milliseconds(), req.waitFlags(h)+booking)
+	return append(c, req.milliseconds(), req.Inbox, req.Waited.Microseconds(), QueueTTL.Milliseconds(), req.waitFlags(h)+booking)
 }
 
 func (req *Request) waitFlags(h helpers) string {

@@ -59,8 +59,8 @@ var (
 )
 
 const (
-	shaWait    = "EVALSHA wait 2 k k:redlatch:{k}:queue v 1500 in 2000000 89700 queue "
-	shaWaitOne = "EVALSHA claim 1 k v 1500 in 2000000 89700 "
+	shaWait    = "EVALSHA wait 2 k k:redlatch:{k}:queue v 1500 in 2000000 90000 queue "
+	shaWaitOne = "EVALSHA claim 1 k v 1500 in 2000000 90000 "
 	shaHand    = "EVALSHA handover 2 k k:redlatch:{k}:queue v "
 	shaRelease = "EVALSHA release 1 k v"
 )

@@ -43,9 +43,9 @@ func TestVote(t *testing.T) {
 		voteFenced  = shaVote + "2 k k:redlatch:{k}:fence v 1500 1 0 0 "
 		voteGuarded = shaVote + "2 k {redlatch}:guard v 1500 0 0 9 "
 		voteAll     = shaVote + "3 k k:redlatch:{k}:fence {redlatch}:guard v 1500 1 7 9 "
-		waitVote    = shaWaits + "3 k k:redlatch:{k}:fence {redlatch}:guard v 1500 in 2000000 89700 listens  1 7 9 "
-		waitAll     = shaWaits + "4 k k:redlatch:{k}:queue k:redlatch:{k}:fence {redlatch}:guard v 1500 in 2000000 89700 queue listens  1 7 9 "
-		waitGuard   = shaWaits + "3 k k:redlatch:{k}:queue {redlatch}:guard v 1500  0 89700 queue  0 0 9 "
+		waitVote    = shaWaits + "3 k k:redlatch:{k}:fence {redlatch}:guard v 1500 in 2000000 90000 listens  1 7 9 "
+		waitAll     = shaWaits + "4 k k:redlatch:{k}:queue k:redlatch:{k}:fence {redlatch}:guard v 1500 in 2000000 90000 queue listens  1 7 9 "
+		waitGuard   = shaWaits + "3 k k:redlatch:{k}:queue {redlatch}:guard v 1500  0 90000 queue  0 0 9 "
 	)
 	yes := Answer{State: Yes, Fence: 42}
 	for _, test := range []struct {
@@ -95,7 +95,7 @@ func TestVote(t *testing.T) {
 		{"the queue is refused, and the rest", wait, []any{noPerm, noInfo}, Answer{}, noInfo, []string{waitAll, waitVote}},
 		{"the queue is refused, and a yes without a token", wait, []any{crossSlot, waiting(1, 0, 0, "", "")}, Answer{}, errAny, []string{waitAll, waitVote}},
 		{"quarantined while it waits", waitGuarded, []any{quarantine}, Answer{}, ErrQuarantined, []string{waitGuard}},
-		{"guarded, no queue possible", braced, []any{append(waiting(1, 0, 0, "", ""), int64(0))}, Answer{State: Yes, Guarded: true}, nil, []string{shaWaits + "2 } {redlatch}:guard v 1500  0 89700  0 0 9 "}},
+		{"guarded, no queue possible", braced, []any{append(waiting(1, 0, 0, "", ""), int64(0))}, Answer{State: Yes, Guarded: true}, nil, []string{shaWaits + "2 } {redlatch}:guard v 1500  0 90000  0 0 9 "}},
 
 		{"extend", extend, []any{int64(1)}, Answer{State: Yes, Fence: 7}, nil, []string{shaRaise + "7"}},
 		{"extend, key of another client", extend, []any{int64(0)}, Answer{State: Other}, nil, []string{shaRaise + "7"}},
