@@ -8,7 +8,8 @@
 //   - guides: the documentation
 //
 // They share the helpers in internal: suite gives servers to a test, app uses redlatch, admin acts on the servers, and
-// expect has the assertions. Package servers controls the containers, and package soak causes random faults.
+// expect has the assertions. Package servers controls the containers with dockertest, and package soak causes random
+// faults.
 //
 // The directory compat compares the working tree with the releases. The directory lab contains the model, the simulator,
 // the search and the benchmarks. Package asone compares programs on several servers, of which a minority fails, with the

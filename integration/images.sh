@@ -1,6 +1,6 @@
 #!/bin/sh
 # Makes sure that the local Docker engine has the images that the tests use. With the argument -short, it gets only
-# the oldest and the newest server, which are enough for `make test`, also in CI. With RELEASE=true, the tests need all.
+# the oldest and the newest server, which are enough for `make test` and `make nightly`. With RELEASE=true, the tests need all.
 #
 # The script pulls missing images. If it cannot pull an image, it builds an image with the same name and the same server
 # from Debian packages. It downloads these packages from the Debian mirror that this machine uses. To remove an image

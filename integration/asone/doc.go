@@ -3,8 +3,7 @@
 // The test is a table. A row is a program, usually one of package recipes, and a column is a layout of servers and their
 // faults. Each cell plays its program in four replicas, in virtual time. The same program on one healthy server is the judge.
 //
-// The test plays two thirds of the table, unless the environment variable CI is set. This command plays one row, and
-// prints its figures:
+// This command plays one row, and prints its figures:
 //
-//	CI=true go test ./integration/asone -v -run TestTable/handler
+//	go test ./integration/asone -v -run TestTable/handler
 package asone

@@ -2,6 +2,7 @@ package asone
 
 import (
 	"context"
+	"os"
 	"runtime"
 	"runtime/debug"
 	"testing"

@@ -11,7 +11,7 @@ const reportVariable = "REDLATCH_INTEGRATION_REPORT"
 
 // Report prints a line that the user must see even if all tests pass. The line begins with the name of the package.
 //
-// If go test has package arguments, it hides the output of packages that pass. `make container-tests` therefore names a
+// If go test has package arguments, it hides the output of packages that pass. The Makefile therefore names a
 // file in REDLATCH_INTEGRATION_REPORT, and prints that file at the end. Report then appends the line to the file.
 func Report(format string, args ...any) {
 	dir, _ := os.Getwd() // go test runs each package in its directory

@@ -9,11 +9,11 @@ import (
 )
 
 // Most of the time of these tests goes into containers, because each server that a test interrupts is replaced. With
-// -short, a test that repeats an interruption in several variants runs only some of them. `make test` uses -short,
-// unless CI is set. It then also sets the build tag short, which leaves out the files that import Gin, fasthttp or
-// Kubernetes, because these libraries take long to compile.
+// -short, a test that repeats an interruption in several variants runs only some of them. `make test` uses -short. It
+// also sets the build tag short, which leaves out the files that import Gin, fasthttp or Kubernetes, because these libraries
+// take long to compile.
 
-var onlyOldestAndNewest = flag.Bool("oldest-and-newest", false, "use only the oldest and the newest server version, as CI does")
+var onlyOldestAndNewest = flag.Bool("oldest-and-newest", false, "use only the oldest and the newest server version, as make nightly does")
 
 // selectImages leaves out the server versions that this run does not use. `images.sh -short` gets the two that remain.
 func selectImages() {
