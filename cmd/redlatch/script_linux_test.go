@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
+
+	"github.com/redlatch/redlatch/internal/proof/slow"
 )
 
 // A host is a directory in which a test runs shell scripts, with a server of its own. The scripts find redlatch in
@@ -25,6 +27,7 @@ type host struct {
 // newHost returns a host with the given executable files.
 func newHost(t *testing.T, files map[string]string) *host {
 	t.Helper()
+	slow.SkipIfShort(t) // the scripts of all tests together start thousands of processes
 	for _, tool := range []string{"bash", "flock", "gzip", "make", "setsid", "timeout", "xargs"} {
 		if _, err := exec.LookPath(tool); err != nil && os.Getenv("CI") == "" {
 			t.Skipf("the scripts need %s", tool)

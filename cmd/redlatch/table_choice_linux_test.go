@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"testing"
+
+	"github.com/redlatch/redlatch/internal/proof/slow"
 )
 
 // This file chooses the cells that TestTable plays.
@@ -55,7 +57,6 @@ type tablePart struct {
 const fragileCells = `^(bash|sh|make|tee|script-tee)/(confirm|passphrase|monitor)/none|^impatient/(trap|handler)/ctrl-c`
 
 var (
-	shortPart  = tablePart{fragileCells, 67}
 	usualPart  = tablePart{fragileCells + `|/(password|confirm)/none|/(handler|password)/ctrl-c|/plain/ctrl-[cz]`, 7}
 	wholeTable = tablePart{stride: 1}
 )
@@ -86,11 +87,9 @@ const cellsAtOnce = 6
 
 // TestTable plays cells with the names CALLER/JOB/EVENT. With RELEASE=true in the environment, it plays all of them.
 func TestTable(t *testing.T) {
+	slow.SkipIfShort(t)
 	part := usualPart
-	switch {
-	case testing.Short():
-		part = shortPart
-	case os.Getenv("RELEASE") == "true":
+	if os.Getenv("RELEASE") == "true" {
 		part = wholeTable
 	}
 	var plays sync.WaitGroup

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/proof/slow"
 )
 
 // beforeTokens are the texts that precede base64 in stored secrets.
@@ -32,6 +34,7 @@ func unsigned(text string) string { return text + "/Pf2iQm3kUuOe1mYxZ5xGwA4=" }
 
 // Each lookalike stands for 64 tokens. To measure the rates, raise samples and use -v.
 func TestListingHidesSecrets(t *testing.T) {
+	slow.SkipIfShort(t)
 	const samples = 200
 	random := rand.NewChaCha8([32]byte{1})
 	for _, limit := range []struct {

@@ -13,6 +13,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/slow"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
@@ -148,6 +149,7 @@ func lostBehind(t *testing.T, locks, goroutines int, length time.Duration) (lost
 
 // Idle consumers occupy all connections with BLPOP.
 func TestLocksSurviveWaitsBehindTheProgram(t *testing.T) {
+	slow.SkipIfShort(t)
 	for blocks := 500 * time.Millisecond; blocks <= 3*time.Second; blocks += 500 * time.Millisecond {
 		if lost := lostBehind(t, 200, 24, blocks); lost > 0 {
 			t.Errorf("behind waits of %v: %d of 200 locks are lost, want none", blocks, lost)

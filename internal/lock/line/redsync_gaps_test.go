@@ -10,6 +10,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/proof/slow"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -77,6 +78,7 @@ func turns(all []*program) int {
 // Clients that poll compete for a lock with clients that use wait queues. Neither kind is starved, however many clients
 // of each kind there are.
 func TestPollingClientsAcquireTheLock(t *testing.T) {
+	slow.SkipIfShort(t)
 	for _, test := range []struct{ nodes, polling int }{{1, 1}, {1, 4}, {1, 7}, {3, 4}} {
 		t.Run(fmt.Sprintf("%d of 8 only poll, N=%d", test.polling, test.nodes), func(t *testing.T) {
 			locktest.Run(t, test.nodes, func(w *locktest.World) {
@@ -98,6 +100,7 @@ func TestPollingClientsAcquireTheLock(t *testing.T) {
 
 // The gaps alone would leave redsync a twentieth of the turns of the drop-in, so the drop-in polls as redsync does.
 func TestRedsyncHasItsShareBesideTheDropIn(t *testing.T) {
+	slow.SkipIfShort(t)
 	locktest.Run(t, 1, func(w *locktest.World) {
 		now := time.Now()
 		f := &programStarter{w, now.Add(5 * time.Second), now.Add(65 * time.Second)}
@@ -113,6 +116,7 @@ func TestRedsyncHasItsShareBesideTheDropIn(t *testing.T) {
 // A call with the defaults of redlatch does not leave the lock free at intervals. But once it has seen a holder that uses
 // redsync, it polls, so that the lock is free between two turns.
 func TestDefaultCallsShareWithRedsync(t *testing.T) {
+	slow.SkipIfShort(t)
 	locktest.Run(t, 1, func(w *locktest.World) {
 		now := time.Now()
 		f := &programStarter{w, now.Add(time.Second), now.Add(21 * time.Second)}
@@ -185,6 +189,7 @@ func TestWitnessOfRedsyncDoesNotStarve(t *testing.T) {
 
 // Soon after the last polling client has exited, the other clients wait in the queue again.
 func TestQueueReturnsAfterPollingClients(t *testing.T) {
+	slow.SkipIfShort(t)
 	locktest.Run(t, 1, func(w *locktest.World) {
 		now := time.Now()
 		(&programStarter{w, now, now.Add(20 * time.Second)}).start(1, withoutQueues, polling)

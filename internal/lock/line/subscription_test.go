@@ -15,6 +15,7 @@ import (
 	"github.com/redlatch/redlatch/internal/driver/keepopen"
 	"github.com/redlatch/redlatch/internal/proof/bubble"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/proof/slow"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
@@ -336,6 +337,7 @@ func TestSlowSubscriptionDoesNotAffectTheNext(t *testing.T) {
 // Locker tries to renew it after delays that grow to 5 seconds. The delays grow to a minute if the node sends no
 // notifications. If the node refuses the subscription, the Locker tries again after a minute.
 func TestBrokenSubscriptionIsRenewed(t *testing.T) {
+	slow.SkipIfShort(t)
 	runListeners(t, 1, func(w *locktest.World, listeners []*listener) {
 		l := listeners[0]
 		var all []*locktest.Waiter

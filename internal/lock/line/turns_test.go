@@ -12,6 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/proof/slow"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -205,6 +206,7 @@ func TestDeadPollersCostNoTurns(t *testing.T) {
 
 // A frozen process stays subscribed, so it costs a reservation. But many frozen processes cost only two.
 func TestFrozenListenersCostTwoTurns(t *testing.T) {
+	slow.SkipIfShort(t)
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		frozenListeners(w, w.NewProcess().Locker)
 		frozenListeners(w, newPoller(w, true).Locker)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/proof/slow"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/pool"
@@ -86,6 +87,7 @@ func distant(p *locktest.Process) *locktest.Process {
 }
 
 func TestSaturatedPermits(t *testing.T) {
+	slow.SkipIfShort(t)
 	const hold, turns = 50 * time.Millisecond, 6
 	for name, process := range permitDeployments {
 		for _, k := range []int{3, 20} {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/proof/slow"
 	"github.com/redlatch/redlatch/internal/protocol"
 )
 
@@ -222,6 +223,7 @@ func TestCancelledReadersLeaveNothing(t *testing.T) {
 }
 
 func TestWriterBesideBusyReaders(t *testing.T) {
+	slow.SkipIfShort(t)
 	const hold = 50 * time.Millisecond
 	for name, c := range map[string]struct {
 		nodes       int

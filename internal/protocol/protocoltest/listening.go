@@ -105,7 +105,7 @@ func (l listening) wantNothingLeft(t *testing.T, runs int, do func(channel strin
 // waitUntil waits until condition returns true.
 func waitUntil(t *testing.T, condition func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(testTimeout); !condition(); runtime.Gosched() {
+	for deadline := time.Now().Add(testTimeout); !condition(); <-time.After(time.Millisecond) {
 		if time.Now().After(deadline) {
 			buffer := make([]byte, 1<<20)
 			t.Fatalf("too many connections, listeners or goroutines:\n%s", buffer[:runtime.Stack(buffer, true)])

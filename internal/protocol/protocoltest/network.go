@@ -81,7 +81,7 @@ func (n network) warmUp(t *testing.T) {
 func (n network) askUntilAnswered(t *testing.T, req protocol.Request) protocol.Answer {
 	t.Helper()
 	req.Timeout = testTimeout
-	for deadline := time.Now().Add(testTimeout); ; runtime.Gosched() {
+	for deadline := time.Now().Add(testTimeout); ; <-time.After(time.Millisecond) {
 		a, err := n.through.pool.Ask(context.Background(), req)
 		if err == nil {
 			return a
@@ -275,7 +275,7 @@ func (n network) askAndLoseReply(t *testing.T, req protocol.Request) (protocol.A
 
 // waitForDroppedReply waits until the proxy has dropped a reply.
 func (n network) waitForDroppedReply() {
-	for deadline := time.Now().Add(testTimeout); time.Now().Before(deadline) && n.proxy.droppedReplies() == 0; runtime.Gosched() {
+	for deadline := time.Now().Add(testTimeout); time.Now().Before(deadline) && n.proxy.droppedReplies() == 0; <-time.After(time.Millisecond) {
 	}
 }
 
@@ -401,7 +401,7 @@ func (n network) storm(t *testing.T) {
 	}
 	wait.Wait()
 	n.proxy.Resume()
-	for deadline := time.Now().Add(testTimeout); goroutines(t) > before; runtime.Gosched() {
+	for deadline := time.Now().Add(testTimeout); goroutines(t) > before; <-time.After(time.Millisecond) {
 		n.proxy.Cut() // also closes connections that were dialled in the meantime
 		if time.Now().After(deadline) {
 			buffer := make([]byte, 1<<20)
