@@ -65,6 +65,9 @@ func (n *Node) repeatOnNewServer(ctx context.Context, q *request.Spec, caller Ca
 		return protocol.Answer{Resent: resent}, ctx.Err()
 	}
 	again := q.Repetition(start, resent)
+	if resent && n.prober.answeredSince(start) { // a probe has overtaken the first sending, whose connection may be dead
+		again = again.Detoured()
+	}
 	a, err := n.send(ctx, &again, caller, protocol.AnyServer)
 	a.Resent = a.Resent || resent
 	if resent && request.NoEffect(err) {

@@ -151,3 +151,34 @@ func TestRepetitionOnANewServerAvoidsTheDeadConnection(t *testing.T) {
 		time.Sleep(time.Minute) // the pending releases end
 	})
 }
+
+// The client has lost its connection in the failover, and has sent the try again on a new one. Detours are scarce, so they would
+// delay the many calls that a failover interrupts.
+func TestRepetitionOnANewServerKeepsALiveConnection(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		var replaced, detoured atomic.Bool
+		w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (a protocol.Answer, err error) {
+			server := "old"
+			if replaced.Load() {
+				server = "new"
+			}
+			if req.Detour && req.Op == protocol.Acquire {
+				detoured.Store(true)
+			}
+			if look := req.Look; look == "" || look == protocol.AnyServer || look == server {
+				req.Look = ""
+				a, err = w.Nodes[0].Ask(ctx, req)
+			} else {
+				a.Resent = true
+			}
+			a.Server, a.Origin = server, &protocol.Origin{Run: server, Loaded: true}
+			return a, err
+		}))
+		w.Must(tryAndUnlock(w))
+		replaced.Store(true)
+		w.Must(tryAndUnlock(w))
+		if detoured.Load() {
+			w.Errorf("an acquire has taken a detour")
+		}
+	})
+}
