@@ -34,6 +34,7 @@ func (p *permits) ask(ctx context.Context) *lease.Failure {
 	joined := p.view.known()
 	scans := joined && p.scanIsDue()
 	r := p.request()
+	p.first = r.First
 	p.tried, p.free = nil, 0
 	p.view.forget()
 	if scans {
@@ -113,21 +114,28 @@ func (p *permits) send(ctx context.Context, r protocol.PermitRequest) {
 	p.membership.recordValues(p.head)
 }
 
-// countFree returns how many permits count as free after the latest answers. The nodes can disagree, because a node may have lost
-// its data, or may have the keys of tries that are about to fail. A call that can ask again trusts the lowest count. The last
-// try trusts the highest one, so that no single node makes the call fail.
-func (p *permits) countFree() int {
-	fewest, most := p.rules.Permits, 0
+// countFree returns the highest number of free permits that a quorum has reported in the latest answers. The nodes can disagree,
+// because a node may have lost its data, or may have the keys of tries that are about to fail. Even a quorum can have such keys for
+// a moment. So until the last try has been repeated, the count of a single node is enough.
+func (p *permits) countFree() (free int) {
+	trustsAnyNode := p.tries.isLast() && p.splits == 0
 	for _, a := range p.last.Answers {
-		if a.Permits != nil {
-			fewest = min(fewest, a.Permits.Free)
-			most = max(most, a.Permits.Free)
+		if a.Permits != nil && (trustsAnyNode || p.quorumSeesFree(a.Permits.Free)) {
+			free = max(free, a.Permits.Free)
 		}
 	}
-	if p.tries.isLast() {
-		return most
+	return free
+}
+
+// quorumSeesFree reports whether a quorum has counted at least n free permits in the latest answers.
+func (p *permits) quorumSeesFree(n int) bool {
+	var nodes quorum.Set
+	for i, a := range p.last.Answers {
+		if a.Permits != nil && a.Permits.Free >= n {
+			nodes = nodes.With(i)
+		}
 	}
-	return fewest
+	return p.nodes.Rule.Judge(quorum.Votes{Yes: nodes}) == quorum.Won
 }
 
 // distribute passes the offers of a node to the goroutines that they are for.

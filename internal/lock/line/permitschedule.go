@@ -164,10 +164,22 @@ func (p *permits) request() protocol.PermitRequest {
 	switch {
 	case p.failures == 1: // the declined permit may be free again, but other permits come first
 		r.First = (p.tried[len(p.tried)-1] + 1 + p.rules.Permits - r.Count) % p.rules.Permits
+	case p.failures > 1 && p.tries.isLast(): // random starts could miss the only free permit in all repetitions
+		r.First = p.afterTried()
 	case p.failures == 0 && len(p.offers) > 0: // a minority has offered this permit
 		r.First = p.offers[0].permit
 	case p.failures > 1, r.Count < p.rules.Permits: // a node may keep offering a permit that is taken on the other nodes
 		r.First = int(p.lock.Machine.N(time.Duration(p.rules.Permits)))
 	}
 	return r
+}
+
+// afterTried returns the permit that follows all permits that the goroutine has tried since its latest request.
+func (p *permits) afterTried() int {
+	n := p.rules.Permits
+	farthest := 0
+	for _, permit := range p.tried {
+		farthest = max(farthest, (permit-p.first+n)%n)
+	}
+	return (p.first + farthest + 1) % n
 }

@@ -172,25 +172,58 @@ func TestSimultaneousCallsFindAllFreePermits(t *testing.T) {
 // Node 2 has the keys of failed tries for both permits. A rival acquires the permit that the other nodes have just offered.
 func TestTryFindsAPermitThatOneNodeCountsAsTaken(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
-		take := func(node, permit int) {
-			key := protocol.PermitKey(locktest.Name, permit)
-			_, err := w.Nodes[node].Ask(w.Context(), protocol.Request{Op: protocol.Acquire, Name: key, Value: "rival", Expiry: time.Hour})
-			w.Must(err)
-		}
-		take(2, 0)
-		take(2, 1)
+		holdOn(w, 0, 2)
+		holdOn(w, 1, 2)
 		for _, faulty := range w.Faulty[:2] { // node 2 answers first
 			faulty.Delay(0, time.Millisecond)
 		}
-		time.AfterFunc(time.Millisecond/2, func() {
-			take(0, 0)
-			take(1, 0)
-		})
+		time.AfterFunc(time.Millisecond/2, func() { holdOn(w, 0, 0, 1) })
 		m := w.NewMutex(redlatch.WithPermits(2))
 		w.Must(m.TryLock(w.Context()))
 		if got := m.Permit(); got != 1 {
 			w.Errorf("got the permit %d, want 1", got)
 		}
+	})
+}
+
+// holdOn sets the key of a permit on the given nodes.
+func holdOn(w *locktest.World, permit int, nodes ...int) {
+	req := protocol.Request{Op: protocol.Acquire, Name: protocol.PermitKey(locktest.Name, permit), Value: "rival", Expiry: time.Hour}
+	for _, node := range nodes {
+		_, err := w.Nodes[node].Ask(w.Context(), req)
+		w.Must(err)
+	}
+}
+
+// Each taken permit lacks its key on one node, so each node offers four permits that are taken.
+func TestTryFindsTheFreePermitAmongMissingKeys(t *testing.T) {
+	const k = 13
+	for free := range k {
+		for range 4 { // a try begins at a random permit
+			locktest.Run(t, 3, func(w *locktest.World) {
+				for i := 1; i < k; i++ {
+					holdOn(w, (free+i)%k, i%3, (i+1)%3)
+				}
+				m := w.NewMutex(redlatch.WithPermits(k))
+				w.Must(m.TryLock(w.Context()))
+				if got := m.Permit(); got != free {
+					w.Errorf("got the permit %d, want %d", got, free)
+				}
+			})
+		}
+	}
+}
+
+// All permits are taken, but node 2 has lost its data.
+func TestEmptyNodeAtMostDoublesARefusal(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		holdOn(w, 0, 0, 1)
+		holdOn(w, 1, 0, 1)
+		for _, faulty := range w.Faulty[:2] { // node 2 answers first
+			faulty.Delay(0, 20*time.Millisecond)
+		}
+		m := w.NewMutex(redlatch.WithPermits(2))
+		w.WantWithin(160*time.Millisecond, func() { w.WantErr(m.TryLock(w.Context()), redlatch.ErrTaken) })
 	})
 }
 
