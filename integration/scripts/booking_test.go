@@ -61,7 +61,7 @@ func (w *world) wantsNoBooking() {
 func TestBookingIsGranted(t *testing.T) {
 	inEachLua(t, func(w *world, in *inbox) {
 		w.wants(booked(taken(1500*ms, protocol.Joined)), books("a"))
-		w.wantsKeys("k = holder, 1.5s", bookingKey+` = "7 20000 k holder in a" 0, 1s`, queueKey+` = "in a" 946684800000000, 1m29.7s`)
+		w.wantsKeys("k = holder, 1.5s", bookingKey+` = "7 20000 k holder in a" 0, 1s`, queueKey+` = "in a" 946684800000000, 1m30s`)
 		time.Sleep(999 * ms)
 		w.wants(protocol.Answer{State: protocol.Other}, grants("another"))
 		w.wants(released, grants("holder"))

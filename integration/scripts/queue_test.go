@@ -50,12 +50,12 @@ func TestWaitJoinsTheQueue(t *testing.T) {
 		w.wantsKeys("k = holder, 1.5s")
 		time.Sleep(500 * ms)
 		w.wants(taken(1000*ms, protocol.Joined), waits("a", "in"))
-		w.wantsKeys("k = holder, 1s", queueKey+` = "in a" 946684800500000, 1m29.7s`)
+		w.wantsKeys("k = holder, 1s", queueKey+` = "in a" 946684800500000, 1m30s`)
 		time.Sleep(100 * ms)
 		earlier := waits("b", "")
 		earlier.Waited = 500 * ms
 		w.wants(taken(900*ms, protocol.Joined), earlier)
-		w.wantsKeys("k = holder, 900ms", queueKey+` = " b" 946684800100000, "in a" 946684800500000, 1m29.7s`)
+		w.wantsKeys("k = holder, 900ms", queueKey+` = " b" 946684800100000, "in a" 946684800500000, 1m30s`)
 	})
 }
 
@@ -98,7 +98,7 @@ func TestWaitRemovesClientsThatStoppedListening(t *testing.T) {
 		w.wants(taken(1499*ms, 2), again(waits("b", "in")))
 		gone.leave()
 		w.wants(taken(1499*ms, 1), again(waits("b", "in")))
-		w.wantsKeys("k = holder, 1.499999s", queueKey+` = "in b" 946684800000001, 1m29.7s`)
+		w.wantsKeys("k = holder, 1.499999s", queueKey+` = "in b" 946684800000001, 1m30s`)
 	})
 }
 
@@ -112,9 +112,9 @@ func TestWaitChangesBetweenPollingAndListening(t *testing.T) {
 		w.wants(acquired, waits("holder", ""))
 		w.wants(taken(1500*ms, protocol.Joined), polls)
 		w.wants(taken(1500*ms, 1), again(listens))
-		w.wantsKeys("k = holder, 1.5s", queueKey+` = "in a" 946684800000000, 1m29.7s`)
+		w.wantsKeys("k = holder, 1.5s", queueKey+` = "in a" 946684800000000, 1m30s`)
 		w.wants(taken(1500*ms, 1), again(polls))
-		w.wantsKeys("k = holder, 1.5s", queueKey+` = " a" 946684800000000, 1m29.7s`)
+		w.wantsKeys("k = holder, 1.5s", queueKey+` = " a" 946684800000000, 1m30s`)
 	})
 }
 
@@ -131,7 +131,7 @@ func TestWaitAcquiresAFreeLock(t *testing.T) {
 			next := again(waits("a", inbox))
 			next.ReportNext = true
 			w.wants(protocol.Answer{State: protocol.Yes, Place: protocol.Joined, Next: inbox + " b"}, next)
-			w.wantsKeys("k = a, 1.5s", queueKey+` = "`+inbox+` b" 946684800000001, 1m28.2s`)
+			w.wantsKeys("k = a, 1.5s", queueKey+` = "`+inbox+` b" 946684800000001, 1m28.5s`)
 			w.wants(handedTo("a"), again(waits("a", inbox))) // this client has the lock already
 		})
 	}
@@ -179,11 +179,11 @@ func TestReleaseHandsTheLockOver(t *testing.T) {
 		w.wants(protocol.Answer{State: protocol.Other}, handOver("another", ""))
 		w.wants(protocol.Answer{State: protocol.Yes}, handOver("holder", ""))
 		in.wants("a")
-		w.wantsKeys("k = a, 300ms", queueKey+` = " b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.699999s`)
+		w.wantsKeys("k = a, 300ms", queueKey+` = " b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.999999s`)
 
 		time.Sleep(299 * ms)
 		w.wants(handedTo("a"), again(waits("a", "in"))) // "a" accepts the lock, and the key gets the full expiry
-		w.wantsKeys("k = a, 1.5s", queueKey+` = " b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.400999s`)
+		w.wantsKeys("k = a, 1.5s", queueKey+` = " b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.700999s`)
 
 		w.wants(protocol.Answer{State: protocol.Yes}, handOver("a", "in d"))
 		in.wants("d")
@@ -211,7 +211,7 @@ func TestReleaseSkipsClientsThatStoppedListening(t *testing.T) {
 		w.wants(taken(1499*ms, protocol.Joined), waits("d", "gone"))
 		gone.leave()
 		w.wants(protocol.Answer{State: protocol.Yes}, handOver("holder", "gone b"))
-		w.wantsKeys("k = c, 300ms", queueKey+` = "gone d" 946684800000002, 1m29.7s`)
+		w.wantsKeys("k = c, 300ms", queueKey+` = "gone d" 946684800000002, 1m30s`)
 		w.wants(protocol.Answer{State: protocol.Yes}, handOver("c", ""))
 		w.wantsKeys()
 	})
@@ -232,14 +232,14 @@ func TestReleaseLeavesTheQueue(t *testing.T) {
 		in.wants("b")
 		w.wants(protocol.Answer{State: protocol.Other}, leaves("c"))
 		in.wants()
-		w.wantsKeys("k = holder, 1.499996s", queueKey+` = "in b" 946684800000001, "in d" 946684800000003, 1m29.699999s`)
+		w.wantsKeys("k = holder, 1.499996s", queueKey+` = "in b" 946684800000001, "in d" 946684800000003, 1m29.999999s`)
 
 		// A client can hold the lock while it is still listed in the queue. Its release must then delete both the lock
 		// key and the queue entry.
 		w.Set("k", "b")
 		w.wants(protocol.Answer{State: protocol.Yes}, leaves("b"))
 		in.wants()
-		w.wantsKeys(queueKey + ` = "in d" 946684800000003, 1m29.699999s`)
+		w.wantsKeys(queueKey + ` = "in d" 946684800000003, 1m29.999999s`)
 
 		// If the holder is still listed in the queue when it hands over the lock, the server must not choose it as the
 		// next holder.
@@ -262,7 +262,7 @@ func TestReleaseByValueLeavesTheQueue(t *testing.T) {
 				w.join(waits("a b", "in"), waits("b", "in"), waits("bb", "in"))
 				release.Again, release.Inbox, release.RetainUntil = true, "another", time.Now().Add(time.Minute)
 				w.wants(protocol.Answer{State: protocol.Other}, release)
-				w.wantsKeys("k = holder, 1.499997s", queueKey+` = "in a b" 946684800000000, "in bb" 946684800000002, 1m29.699999s`)
+				w.wantsKeys("k = holder, 1.499997s", queueKey+` = "in a b" 946684800000000, "in bb" 946684800000002, 1m29.999999s`)
 			})
 		})
 	}

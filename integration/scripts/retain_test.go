@@ -73,7 +73,7 @@ func TestRetainNotifiesOfEarlierExpiry(t *testing.T) {
 				w.wants(retained, retains("holder", ms))
 				in.wants()
 				w.wantsKeys("k = kept, "+test.left.String(),
-					queueKey+` = " a" 946684800000000, "gone b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.699999s`)
+					queueKey+` = " a" 946684800000000, "gone b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.999999s`)
 			})
 		})
 	}
@@ -87,7 +87,7 @@ func TestRetainOfAKeyThatNeverExpires(t *testing.T) {
 		w.join(waits("a", "in"))
 		w.wants(retained, retains("holder", time.Minute))
 		in.wants("a")
-		w.wantsKeys("k = kept, 1m0s", queueKey+` = "in a" 946684800000000, 1m29.699999s`)
+		w.wantsKeys("k = kept, 1m0s", queueKey+` = "in a" 946684800000000, 1m29.999999s`)
 	})
 }
 
@@ -112,10 +112,10 @@ func TestRetainLeavesTheQueue(t *testing.T) {
 		w.SetTTL("k", time.Second)
 		w.wants(retained, leaves("holder2"))
 		in.wants("d")
-		w.wantsKeys("k = kept, 1m0s", queueKey+` = " c" 946684800000003, "in d" 946684800000004, 1m29.699999s`)
+		w.wantsKeys("k = kept, 1m0s", queueKey+` = " c" 946684800000003, "in d" 946684800000004, 1m29.999999s`)
 		w.wants(retained, leaves("d"))
 		in.wants()
-		w.wantsKeys("k = kept, 1m0s", queueKey+` = " c" 946684800000003, 1m29.699999s`)
+		w.wantsKeys("k = kept, 1m0s", queueKey+` = " c" 946684800000003, 1m29.999999s`)
 	})
 }
 

@@ -214,6 +214,20 @@ func TestTryFindsTheFreePermitAmongMissingKeys(t *testing.T) {
 	}
 }
 
+// Nodes 1 and 2 have the keys of a cancelled try for a moment, so only node 0 counts the last permit as free.
+func TestTryFindsAPermitThatAQuorumBrieflyCountsAsTaken(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		holdOn(w, 0, 0, 1, 2)
+		for node := 1; node <= 2; node++ {
+			key := protocol.PermitKey(locktest.Name, 1)
+			_, err := w.Nodes[node].Ask(w.Context(), protocol.Request{Op: protocol.Acquire, Name: key, Value: "rival", Expiry: 30 * time.Millisecond})
+			w.Must(err)
+			w.Faulty[node].Delay(0, 20*time.Millisecond)
+		}
+		w.Must(w.NewMutex(redlatch.WithPermits(2)).TryLock(w.Context()))
+	})
+}
+
 // All permits are taken, but node 2 has lost its data.
 func TestEmptyNodeAtMostDoublesARefusal(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
