@@ -53,7 +53,7 @@ func TestGrid(t *testing.T) {
 	fmt.Printf("\n%s\n", strings.Join(summaries, "\n"))
 }
 
-// TestSomeCells plays the part of the grid that CI plays: some cells of each client, against redsync.
+// TestSomeCells plays the part of the grid that `make nightly` plays: some cells of each client, against redsync.
 func TestSomeCells(t *testing.T) {
 	cells := cellsLike(t, "/none/Do1s/busy|/stall2/Lock3s/quiet|/cut/Do/leader|v9/burst/Lock/quiet|v9/thirddies/TryLock/three")
 	j := newGridJudge(t, newStandard("redsync"), newSide(inChildren(t, workingTree)))

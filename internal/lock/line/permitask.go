@@ -35,7 +35,7 @@ func (p *permits) ask(ctx context.Context) *lease.Failure {
 	scans := joined && p.scanIsDue()
 	r := p.request()
 	p.first = r.First
-	p.tried, p.free = nil, 0
+	p.tried, p.free = nil, freeCount{}
 	p.view.forget()
 	if scans {
 		p.scan(ctx, r)
@@ -65,7 +65,7 @@ func (p *permits) prepare(ctx context.Context) {
 
 // scan lets the nodes look at all permits, from r.First on, until they make an offer or fail.
 func (p *permits) scan(ctx context.Context, r protocol.PermitRequest) {
-	p.scanned, p.free = time.Now(), 0
+	p.scanned, p.free = time.Now(), freeCount{}
 	for left := p.rules.Permits; left > 0; left -= r.Count {
 		r.Count = min(left, scanWindow)
 		p.send(ctx, r)
@@ -87,6 +87,7 @@ func (p *permits) send(ctx context.Context, r protocol.PermitRequest) {
 	p.inbox.checkSubscriptions(&p.last.Tally)
 
 	var notifying quorum.Set
+	fewest, most := p.rules.Permits, 0
 	now := time.Now()
 	var expires time.Time // of the first permit
 	place := 0
@@ -101,41 +102,20 @@ func (p *permits) send(ctx context.Context, r protocol.PermitRequest) {
 		if a.Permits.Next > 0 {
 			expires = earliest(expires, now.Add(a.Permits.Next))
 		}
+		fewest = min(fewest, a.Permits.Free)
+		most = max(most, a.Permits.Free)
 		place = max(place, a.Permits.Place)
 		p.head = max(p.head, a.Permits.Head)
 		p.distribute(quorum.Set(0).With(i), a.Permits.Offers)
 	}
-	p.free += p.countFree()
+	p.free.fewest += fewest
+	p.free.most += most
 	learns := bySchedule
 	if p.nodes.Rule.Judge(quorum.Votes{Yes: notifying}) == quorum.Won {
 		learns = byNotices
 	}
 	p.view.addWindow(now, place, learns, expires)
 	p.membership.recordValues(p.head)
-}
-
-// countFree returns the highest number of free permits that a quorum has reported in the latest answers. The nodes can disagree,
-// because a node may have lost its data, or may have the keys of tries that are about to fail. Even a quorum can have such keys for
-// a moment. So until the last try has been repeated, the count of a single node is enough.
-func (p *permits) countFree() (free int) {
-	trustsAnyNode := p.tries.isLast() && p.splits == 0
-	for _, a := range p.last.Answers {
-		if a.Permits != nil && (trustsAnyNode || p.quorumSeesFree(a.Permits.Free)) {
-			free = max(free, a.Permits.Free)
-		}
-	}
-	return free
-}
-
-// quorumSeesFree reports whether a quorum has counted at least n free permits in the latest answers.
-func (p *permits) quorumSeesFree(n int) bool {
-	var nodes quorum.Set
-	for i, a := range p.last.Answers {
-		if a.Permits != nil && a.Permits.Free >= n {
-			nodes = nodes.With(i)
-		}
-	}
-	return p.nodes.Rule.Judge(quorum.Votes{Yes: nodes}) == quorum.Won
 }
 
 // distribute passes the offers of a node to the goroutines that they are for.

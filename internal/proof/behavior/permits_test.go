@@ -228,17 +228,27 @@ func TestTryFindsAPermitThatAQuorumBrieflyCountsAsTaken(t *testing.T) {
 	})
 }
 
-// All permits are taken, but node 2 has lost its data.
-func TestEmptyNodeAtMostDoublesARefusal(t *testing.T) {
-	locktest.Run(t, 3, func(w *locktest.World) {
-		holdOn(w, 0, 0, 1)
-		holdOn(w, 1, 0, 1)
-		for _, faulty := range w.Faulty[:2] { // node 2 answers first
-			faulty.Delay(0, 20*time.Millisecond)
-		}
-		m := w.NewMutex(redlatch.WithPermits(2))
-		w.WantWithin(160*time.Millisecond, func() { w.WantErr(m.TryLock(w.Context()), redlatch.ErrTaken) })
-	})
+// All permits are taken, but each lacks its key on one node.
+func TestMissingKeysAtMostDoubleARefusal(t *testing.T) {
+	for name, test := range map[string]struct {
+		keys [][]int       // the nodes that have the key of each permit
+		once time.Duration // how long the refusal would take without a repetition
+	}{
+		"one node is empty":    {[][]int{{0, 1}, {0, 1}}, 80 * time.Millisecond},
+		"two nodes lack a key": {[][]int{{0, 1}, {0, 2}}, 140 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			locktest.Run(t, 3, func(w *locktest.World) {
+				for permit, nodes := range test.keys {
+					holdOn(w, permit, nodes...)
+				}
+				w.Faulty[0].Delay(0, 19*time.Millisecond) // the nodes answer in the order 2, 0, 1
+				w.Faulty[1].Delay(0, 20*time.Millisecond)
+				m := w.NewMutex(redlatch.WithPermits(2))
+				w.WantWithin(2*test.once, func() { w.WantErr(m.TryLock(w.Context()), redlatch.ErrTaken) })
+			})
+		})
+	}
 }
 
 func TestPermitOfCrashedHolderReturns(t *testing.T) {
