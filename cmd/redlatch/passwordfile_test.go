@@ -5,6 +5,8 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -16,17 +18,25 @@ import (
 func TestPasswordFileIsReadAgain(t *testing.T) {
 	t.Parallel()
 	server, file := miniredis.RunT(t), filepath.Join(t.TempDir(), "password")
+	var required atomic.Pointer[string] // RequireAuth would race with the logins of other connections
 	rotate := func(password string) {
-		if err := os.WriteFile(file, []byte(password), 0o600); err != nil {
+		if err := os.WriteFile(file+".new", []byte(password), 0o600); err != nil {
 			t.Error(err)
 		}
-		server.RequireAuth(password)
+		if err := os.Rename(file+".new", file); err != nil { // so that no login reads an empty file
+			t.Error(err)
+		}
+		required.Store(&password)
 	}
 	rotate("first")
 	first := make(chan bool, 1)
 	first <- true
 	close(first)
-	server.Server().SetPreHook(func(peer *miniserver.Peer, command string, _ ...string) bool {
+	server.Server().SetPreHook(func(peer *miniserver.Peer, command string, args ...string) bool {
+		if (command == "HELLO" || command == "AUTH") && !slices.Contains(args, *required.Load()) {
+			peer.WriteError("WRONGPASS invalid username-password pair")
+			return true
+		}
 		if command != "EVALSHA" || !<-first {
 			return false
 		}
