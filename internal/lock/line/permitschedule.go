@@ -162,10 +162,10 @@ func (p *permits) request() protocol.PermitRequest {
 		p.failures = 0
 	}
 	switch {
+	case p.failures > 0 && p.tries.isLast(): // other starts could miss the only free permit in all repetitions
+		r.First = p.afterTried()
 	case p.failures == 1: // the declined permit may be free again, but other permits come first
 		r.First = (p.tried[len(p.tried)-1] + 1 + p.rules.Permits - r.Count) % p.rules.Permits
-	case p.failures > 1 && p.tries.isLast(): // random starts could miss the only free permit in all repetitions
-		r.First = p.afterTried()
 	case p.failures == 0 && len(p.offers) > 0: // a minority has offered this permit
 		r.First = p.offers[0].permit
 	case p.failures > 1, r.Count < p.rules.Permits: // a node may keep offering a permit that is taken on the other nodes

@@ -214,6 +214,31 @@ func TestTryFindsTheFreePermitAmongMissingKeys(t *testing.T) {
 	}
 }
 
+// Node 0 has a leftover key of the free permit, and answers before node 2. Node 1 lacks the key of a taken permit.
+func TestTryFindsTheFreePermitBesideALeftoverKey(t *testing.T) {
+	const k, lacking = 20, 0
+	for free := 1; free < k; free++ {
+		locktest.Run(t, 3, func(w *locktest.World) {
+			for permit := range k {
+				switch permit {
+				case lacking:
+					holdOn(w, permit, 0, 2)
+				case free:
+					holdOn(w, permit, 0)
+				default:
+					holdOn(w, permit, 0, 1, 2)
+				}
+			}
+			w.Faulty[2].Delay(0, 20*time.Millisecond)
+			m := w.NewMutex(redlatch.WithPermits(k))
+			w.Must(m.TryLock(w.Context()))
+			if got := m.Permit(); got != free {
+				w.Errorf("got the permit %d, want %d", got, free)
+			}
+		})
+	}
+}
+
 // Nodes 1 and 2 have the keys of a cancelled try for a moment, so only node 0 counts the last permit as free.
 func TestTryFindsAPermitThatAQuorumBrieflyCountsAsTaken(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
@@ -228,8 +253,8 @@ func TestTryFindsAPermitThatAQuorumBrieflyCountsAsTaken(t *testing.T) {
 	})
 }
 
-// All permits are taken, but each lacks its key on one node.
-func TestMissingKeysAtMostDoubleARefusal(t *testing.T) {
+// All permits are taken, but each lacks its key on one node. Node 0 has all keys, and is part of the fastest quorum.
+func TestCountOfZeroAtMostDoublesARefusal(t *testing.T) {
 	for name, test := range map[string]struct {
 		keys [][]int       // the nodes that have the key of each permit
 		once time.Duration // how long the refusal would take without a repetition
