@@ -16,18 +16,18 @@ import (
 func TestConformance(t *testing.T) {
 	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		addr := g.Nodes(t, 1)[0].Addr()
-		for i, name := range slices.Sorted(maps.Keys(app.Drivers)) {
+		for i, name := range slices.Sorted(maps.Keys(app.PatientDrivers)) {
 			if name != "redigo" && !testing.Short() && suite.Images[i%len(suite.Images)] != g.Image() {
 				continue
 			}
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
-				protocoltest.RunNetwork(t, addr, app.Drivers[name])
+				protocoltest.RunNetwork(t, addr, app.PatientDrivers[name])
 			})
 			if slices.Contains(app.SubscribingDrivers, name) {
 				t.Run("listening/"+name, func(t *testing.T) {
 					t.Parallel()
-					protocoltest.RunListening(t, addr, app.Drivers[name])
+					protocoltest.RunListening(t, addr, app.PatientDrivers[name])
 				})
 			}
 		}

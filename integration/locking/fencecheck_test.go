@@ -29,7 +29,7 @@ func fenceClients(t *testing.T, s *servers.Server) map[string]fence.Redis {
 			return redis.NewScript(len(keys), script).DoContext(ctx, conn, redis.Args{}.AddFlat(keys).AddFlat(args)...)
 		},
 	}
-	for name, driver := range app.Drivers {
+	for name, driver := range app.PatientDrivers {
 		all[name] = fence.OnPool(driver(t, s.Addr()))
 	}
 	return all

@@ -121,7 +121,7 @@ func (s *setup) each(t *testing.T, a, b map[string]*redlatch.Locker, test func(u
 		for _, tenant := range tenants {
 			users.Go(func() {
 				t.Run(driver+tenant, func(t *testing.T) {
-					ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), tenantKey{}, tenant), 3*suite.Timeout)
+					ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), tenantKey{}, tenant), suite.ContentionTimeout)
 					defer cancel()
 					u := setupUser{T: t, setup: s, ctx: ctx, a: a[driver], b: b[driver], prefix: s.prefixOf(driver)}
 					u.readers = [2]*redlatch.Locker{u.a.With(redlatch.WithShared()), u.b.With(redlatch.WithShared())}

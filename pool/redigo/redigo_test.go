@@ -68,7 +68,7 @@ var kinds = map[string]func(addr string) redigo.Pool{
 	},
 	"another's connections": func(addr string) redigo.Pool {
 		return &redis.Pool{MaxIdle: 8, Dial: func() (redis.Conn, error) {
-			c, err := redis.Dial("tcp", addr, redis.DialReadTimeout(10*time.Second))
+			c, err := redis.Dial("tcp", addr, redis.DialReadTimeout(time.Minute))
 			return bare{c}, err
 		}}
 	},

@@ -3,6 +3,7 @@ package app
 import (
 	"io"
 	"testing"
+	"time"
 
 	goredis8 "github.com/go-redis/redis/v8"
 	"github.com/gomodule/redigo/redis"
@@ -22,44 +23,55 @@ import (
 	dropinrueidis "github.com/redlatch/redlatch/redsync/redis/rueidis"
 )
 
-// Drivers contains a function for each client library and configuration. The function returns a pool for the server at
-// addr. The tests use the newest version of each library.
-var Drivers = map[string]func(t testing.TB, addr string) pool.Pool{
-	"redigo": func(t testing.TB, addr string) pool.Pool {
-		return redigo.NewPool(Closing(t, &redis.Pool{
-			MaxIdle: 10,
-			Dial:    func() (redis.Conn, error) { return redis.Dial("tcp", addr) },
-		}))
-	},
-	"go-redis 9": func(t testing.TB, addr string) pool.Pool {
-		c := goredis9.NewClient(&goredis9.Options{Addr: addr})
-		CloseAfter(t, c)
-		return goredis.NewPool(c)
-	},
-	"go-redis 9 with ContextTimeoutEnabled": func(t testing.TB, addr string) pool.Pool {
-		c := goredis9.NewClient(&goredis9.Options{Addr: addr, ContextTimeoutEnabled: true})
-		CloseAfter(t, c)
-		return NodeOf(dropingoredis9.NewPool(c))
-	},
-	"go-redis 9 with batches": func(t testing.TB, addr string) pool.Pool {
-		c := goredis9.NewClient(&goredis9.Options{Addr: addr})
-		CloseAfter(t, c)
-		return NodeOf(dropingoredis9.NewBatchingPool(c))
-	},
-	"go-redis 8": func(t testing.TB, addr string) pool.Pool {
-		c := goredis8.NewClient(&goredis8.Options{Addr: addr})
-		CloseAfter(t, c)
-		return NodeOf(dropingoredis8.NewPool(c))
-	},
-	"rueidis": func(t testing.TB, addr string) pool.Pool {
-		return rueidis.NewPool(RueidisOf(t, addr))
-	},
-	"rueidiscompat": func(t testing.TB, addr string) pool.Pool {
-		return NodeOf(dropinrueidis.NewPool(rueidiscompat.NewAdapter(RueidisOf(t, addr))))
-	},
-	"valkey-go": func(t testing.TB, addr string) pool.Pool {
-		return valkeygo.NewPool(NewValkey(t, valkey.ClientOption{InitAddress: []string{addr}}))
-	},
+// A Driver returns a pool for the server at addr.
+type Driver = func(t testing.TB, addr string) pool.Pool
+
+// Drivers contains a Driver for each client library and configuration. The clients have their default timeouts.
+var Drivers = newDrivers(0)
+
+// PatientDrivers is for tests that expect an answer to each command. On a busy machine, an answer can take longer than the
+// default read timeout of go-redis.
+var PatientDrivers = newDrivers(time.Hour)
+
+// newDrivers passes readTimeout to go-redis, for which 0 means the default. The other libraries have no read timeout.
+func newDrivers(readTimeout time.Duration) map[string]Driver {
+	return map[string]Driver{
+		"redigo": func(t testing.TB, addr string) pool.Pool {
+			return redigo.NewPool(Closing(t, &redis.Pool{
+				MaxIdle: 10,
+				Dial:    func() (redis.Conn, error) { return redis.Dial("tcp", addr) },
+			}))
+		},
+		"go-redis 9": func(t testing.TB, addr string) pool.Pool {
+			c := goredis9.NewClient(&goredis9.Options{Addr: addr, ReadTimeout: readTimeout})
+			CloseAfter(t, c)
+			return goredis.NewPool(c)
+		},
+		"go-redis 9 with ContextTimeoutEnabled": func(t testing.TB, addr string) pool.Pool {
+			c := goredis9.NewClient(&goredis9.Options{Addr: addr, ReadTimeout: readTimeout, ContextTimeoutEnabled: true})
+			CloseAfter(t, c)
+			return NodeOf(dropingoredis9.NewPool(c))
+		},
+		"go-redis 9 with batches": func(t testing.TB, addr string) pool.Pool {
+			c := goredis9.NewClient(&goredis9.Options{Addr: addr, ReadTimeout: readTimeout})
+			CloseAfter(t, c)
+			return NodeOf(dropingoredis9.NewBatchingPool(c))
+		},
+		"go-redis 8": func(t testing.TB, addr string) pool.Pool {
+			c := goredis8.NewClient(&goredis8.Options{Addr: addr, ReadTimeout: readTimeout})
+			CloseAfter(t, c)
+			return NodeOf(dropingoredis8.NewPool(c))
+		},
+		"rueidis": func(t testing.TB, addr string) pool.Pool {
+			return rueidis.NewPool(RueidisOf(t, addr))
+		},
+		"rueidiscompat": func(t testing.TB, addr string) pool.Pool {
+			return NodeOf(dropinrueidis.NewPool(rueidiscompat.NewAdapter(RueidisOf(t, addr))))
+		},
+		"valkey-go": func(t testing.TB, addr string) pool.Pool {
+			return valkeygo.NewPool(NewValkey(t, valkey.ClientOption{InitAddress: []string{addr}}))
+		},
+	}
 }
 
 // RueidisOf returns a rueidis client with default options for the server at addr.

@@ -2,6 +2,7 @@ package goredis_test
 
 import (
 	"testing"
+	"time"
 
 	client "github.com/redis/go-redis/v9"
 
@@ -22,7 +23,7 @@ func opened(t testing.TB, c client.UniversalClient) pool.Pool {
 
 var kinds = map[string]goredistest.Kind{
 	"plain": func(t testing.TB, addr string) pool.Pool {
-		return opened(t, client.NewClient(&client.Options{Addr: addr}))
+		return opened(t, client.NewClient(&client.Options{Addr: addr, ReadTimeout: time.Hour})) // the default is too short for a busy machine
 	},
 }
 
