@@ -30,11 +30,14 @@ type Driver = func(t testing.TB, addr string) pool.Pool
 var Drivers = newDrivers(0)
 
 // PatientDrivers is for tests that expect an answer to each command. On a busy machine, an answer can take longer than the
-// default read timeout of go-redis.
+// client's default timeout.
 var PatientDrivers = newDrivers(time.Hour)
 
-// newDrivers passes readTimeout to go-redis, for which 0 means the default. The other libraries have no read timeout.
+// newDrivers passes readTimeout to each library that has a default for it, and 0 means that default. Redigo has none.
 func newDrivers(readTimeout time.Duration) map[string]Driver {
+	newRueidis := func(t testing.TB, addr string) rueidisclient.Client {
+		return NewRueidis(t, rueidisclient.ClientOption{InitAddress: []string{addr}, ConnWriteTimeout: readTimeout})
+	}
 	return map[string]Driver{
 		"redigo": func(t testing.TB, addr string) pool.Pool {
 			return redigo.NewPool(Closing(t, &redis.Pool{
@@ -63,13 +66,13 @@ func newDrivers(readTimeout time.Duration) map[string]Driver {
 			return NodeOf(dropingoredis8.NewPool(c))
 		},
 		"rueidis": func(t testing.TB, addr string) pool.Pool {
-			return rueidis.NewPool(RueidisOf(t, addr))
+			return rueidis.NewPool(newRueidis(t, addr))
 		},
 		"rueidiscompat": func(t testing.TB, addr string) pool.Pool {
-			return NodeOf(dropinrueidis.NewPool(rueidiscompat.NewAdapter(RueidisOf(t, addr))))
+			return NodeOf(dropinrueidis.NewPool(rueidiscompat.NewAdapter(newRueidis(t, addr))))
 		},
 		"valkey-go": func(t testing.TB, addr string) pool.Pool {
-			return valkeygo.NewPool(NewValkey(t, valkey.ClientOption{InitAddress: []string{addr}}))
+			return valkeygo.NewPool(NewValkey(t, valkey.ClientOption{InitAddress: []string{addr}, ConnWriteTimeout: readTimeout}))
 		},
 	}
 }
