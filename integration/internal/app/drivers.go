@@ -33,7 +33,7 @@ var Drivers = newDrivers(0)
 // client's default timeout.
 var PatientDrivers = newDrivers(time.Hour)
 
-// newDrivers passes readTimeout to each library that has a default for it, and 0 means that default. Redigo has none.
+// newDrivers gives the clients a read timeout, and 0 selects each library's default. Redigo always waits without a limit.
 func newDrivers(readTimeout time.Duration) map[string]Driver {
 	newRueidis := func(t testing.TB, addr string) rueidisclient.Client {
 		return NewRueidis(t, rueidisclient.ClientOption{InitAddress: []string{addr}, ConnWriteTimeout: readTimeout})

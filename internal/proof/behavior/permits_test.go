@@ -253,7 +253,7 @@ func TestTryFindsAPermitThatAQuorumBrieflyCountsAsTaken(t *testing.T) {
 	})
 }
 
-// All permits are taken, but each lacks its key on one node. Node 0 has all keys, and is part of the fastest quorum.
+// All permits are taken, but each permit lacks its key on one node. Node 0 has all keys, and is part of the fastest quorum.
 func TestCountOfZeroAtMostDoublesARefusal(t *testing.T) {
 	for name, test := range map[string]struct {
 		keys [][]int       // the nodes that have the key of each permit
