@@ -8,6 +8,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/display"
+	"github.com/redlatch/redlatch/pool"
 )
 
 // ErrFailed means that Lock or TryLock has not acquired the lock. These methods return ErrFailed itself if no more
@@ -123,27 +124,38 @@ func (e RedisError) Unwrap() error { return e.Err }
 
 // failed is the type of ErrFailed. A value of this type can wrap context.Canceled or context.DeadlineExceeded, but must
 // still equal ErrFailed, because programs compare errors with ==. To record which error is wrapped, the corresponding
-// field is set to negative zero. Unwrap can detect the sign, but == treats negative zero as zero.
-type failed struct{ canceled, late float64 }
+// field is set to negative zero. Unwrap can detect the sign, but == treats negative zero as zero. In the same way, the value
+// records that the call has met a pause.
+type failed struct{ canceled, late, paused float64 }
 
 var negativeZero = math.Copysign(0, -1)
 
 // failedIn returns an error that is equal to ErrFailed, but also matches the context's error. The context must already
-// be done.
-func failedIn(ctx context.Context) error {
+// be done. The error names a pause that err contains.
+func failedIn(ctx context.Context, err error) error {
+	f := failed{canceled: negativeZero}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return failed{late: negativeZero}
+		f = failed{late: negativeZero}
 	}
-	return failed{canceled: negativeZero}
+	if errors.Is(err, pool.ErrQuarantined) {
+		f.paused = negativeZero
+	}
+	return f
 }
 
 func (f failed) Error() string {
-	const text = "redsync: failed to acquire lock"
+	text := "redsync: failed to acquire lock"
 	if err := f.Unwrap(); err != nil {
-		return text + ": " + err.Error()
+		text += ": " + err.Error()
+	}
+	if math.Signbit(f.paused) {
+		text += ", while new locks pause after a server's start, restart or failover"
 	}
 	return text
 }
+
+// Is reports whether target is [pool.ErrQuarantined], and the call has met a pause.
+func (f failed) Is(target error) bool { return target == pool.ErrQuarantined && math.Signbit(f.paused) }
 
 // Unwrap returns the error of the context, or nil if f contains none.
 func (f failed) Unwrap() error {

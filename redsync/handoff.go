@@ -55,7 +55,7 @@ func (m *Mutex) awaitUnlock(ctx context.Context) error {
 		m.mutex.Unlock(ctx)
 	}
 	if ctx.Err() != nil {
-		return failedIn(ctx)
+		return failedIn(ctx, nil)
 	}
 	return ErrFailed
 }

@@ -1,7 +1,6 @@
 package redsync
 
 import (
-	"github.com/petermattis/goid"
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/nilable"
@@ -54,7 +53,6 @@ func (r *Redsync) defaults(m private.Mutex) {
 	settings := &m.Terms().Redsync
 	*settings = dropin.Defaults()
 	settings.Served = r.handoffs.served
-	settings.Goroutine = goid.Get
 }
 
 // nodeOf returns p if it implements pool.Pool. Otherwise it returns a node that uses the connections of p: see [external.New].

@@ -159,7 +159,7 @@ func (m *Mutex) lockError(ctx context.Context, err error, tries int) error {
 	case misconfigured(err):
 		return &unsentError{ErrFailed, err}
 	case ended(ctx, err) && tries > 1:
-		return failedIn(ctx)
+		return failedIn(ctx, err)
 	}
 	f := m.find(ctx, err)
 	f.countOtherTypes()

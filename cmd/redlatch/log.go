@@ -3,13 +3,10 @@
 package main
 
 import (
-	"context"
 	"io"
 	"log/slog"
-	"sync"
 	"time"
 
-	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 )
@@ -30,33 +27,4 @@ func newLogger(out io.Writer, s *servers.Configuration) *slog.Logger {
 		}
 		return a
 	}}))
-}
-
-// renewalLinesPerExpiry limits the lines about successful renewals. It exceeds the three renewals that a lock needs in that
-// time, so that none of those is left out.
-const renewalLinesPerExpiry = 4
-
-// withFewerRenewals returns a hook that passes the events of one lock to log, but leaves out most successful renewals. By
-// default, their lines would appear four times a second among the output of the command.
-func withFewerRenewals(log redlatch.Hook, expiry time.Duration) redlatch.Hook {
-	var mu sync.Mutex
-	var next time.Time // before which no renewal is logged; guarded by mu
-	skips := func(kind redlatch.EventKind) bool {
-		mu.Lock()
-		defer mu.Unlock()
-		switch now := time.Now(); {
-		case kind == redlatch.ExtendFailed: // the log must show the recovery
-			next = time.Time{}
-		case kind == redlatch.Extended && now.Before(next):
-			return true
-		case kind == redlatch.Extended, kind == redlatch.Acquired:
-			next = now.Add(expiry / renewalLinesPerExpiry)
-		}
-		return false
-	}
-	return func(ctx context.Context, e redlatch.Event) {
-		if !skips(e.Kind) {
-			log(ctx, e)
-		}
-	}
 }

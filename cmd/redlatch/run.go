@@ -110,7 +110,7 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	}
 	if f.verbose {
 		log := redlatch.LogTo(newLogger(config.Err, config.Servers))
-		config.Options = append(config.Options, redlatch.WithHooks(withFewerRenewals(log, config.Expiry)))
+		config.Options = append(config.Options, redlatch.WithHooks(log))
 	} else {
 		config.Terminal = terminal.Of(config.Err)
 	}

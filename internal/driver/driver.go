@@ -8,7 +8,7 @@
 //   - They repeat a command whose connection is closed or leads to a replica.
 //   - They make go-redis reload the slots if a master is silent (recovery.go).
 //   - They test whether a client is really closed (closed.go).
-//   - They dial, so that errors can name their cause (package internal/goredis).
+//   - They dial, so that errors can name their cause, and so that the heartbeat finds a server again (package internal/goredis).
 //   - They send probes and hedged requests past shared pipelines (package internal/goredis).
 //
 // While a Ring of go-redis lacks a server, they also ask before each command under which name its key is stored (ring.go).

@@ -46,7 +46,7 @@ func (n *Node) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, 
 // adapt removes from req what the client might not support.
 func (n *Node) adapt(req *protocol.Request) {
 	if !n.Known {
-		req.Look = ""
+		req.Look, req.Identifies = "", false
 	}
 }
 

@@ -71,6 +71,10 @@ type Answer struct {
 	// attempt succeeded can report Absent or Other instead of Yes.
 	Resent bool
 
+	// NearlyFull means that the node has read its memory, and would evict locks first, but has evicted no key yet: see
+	// Request.CheckMemory.
+	NearlyFull bool
+
 	// TTL is the key's time to live in whole milliseconds, or [NoExpiry]. It is 0 if the time to
 	// live is unknown. A Check reports the TTL. An Acquire with Explain reports it if the key
 	// exists.
@@ -98,9 +102,10 @@ type Answer struct {
 	// tokens will be greater. In all other cases, it is 0.
 	Fence uint64
 
-	// Server identifies the master that has answered an Acquire with Request.Look. It contains no space,
-	// and changes whenever the master may have lost data, as in a restart or a failover. It is empty if
-	// the node does not tell. Origin is nil unless Server is set, and Request.Look does not list it.
+	// Server identifies the master that has answered an Acquire with Request.Look, or a Check with
+	// Request.Identifies. It contains no space, and changes whenever the master may have lost data, as in a
+	// restart or a failover. It is empty if the node does not tell. Origin is nil unless Server is set, and
+	// Request.Look does not list it.
 	Server string
 	Origin *Origin
 

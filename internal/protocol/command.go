@@ -81,8 +81,7 @@ func (req *Request) command(k *lockKeys, h helpers, booking string) (*Script, []
 	var s *Script
 	if req.AsReader {
 		s, c = req.readerCommand(c, h)
-		c[1] = s.hash
-		return s, c
+		return req.withScript(s, c)
 	}
 	switch {
 	case req.Op == Acquire && req.Wait && h == 0:
@@ -125,6 +124,14 @@ func (req *Request) command(k *lockKeys, h helpers, booking string) (*Script, []
 	}
 	if req.Op == Acquire {
 		s, c = req.addLook(s, c)
+	}
+	return req.withScript(s, c)
+}
+
+// withScript completes the command c with the hash of s, or of the variant of s that serves Request.Identifies.
+func (req *Request) withScript(s *Script, c []any) (*Script, []any) {
+	if req.Identifies {
+		s = beatVariants[s]
 	}
 	c[1] = s.hash
 	return s, c

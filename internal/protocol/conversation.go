@@ -186,7 +186,7 @@ func (c *conversation) checkResentAcquire(refused Answer) (Answer, error) {
 	case a.State == Absent:
 		a = Answer{State: Other} // another client's key has expired in the meantime
 	}
-	a.Server, a.Origin = refused.Server, refused.Origin
+	a.Server, a.Origin, a.NearlyFull = refused.Server, refused.Origin, refused.NearlyFull
 	return a, nil
 }
 

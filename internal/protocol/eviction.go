@@ -10,8 +10,8 @@ import (
 	"github.com/redlatch/redlatch/internal/driver/role"
 )
 
-// An EvictionError means that a node has refused an Acquire because its memory is nearly full, and it would evict locks before
-// other keys. Ask and DryRun return it inside a [*ServerError]: see Request.CheckMemory. The refusal ends when the server has
+// An EvictionError means that a node has refused an Acquire because its memory is nearly full, it has begun to evict keys, and it
+// would evict locks first. Ask and DryRun return it inside a [*ServerError]: see Request.CheckMemory. The refusal ends when the server has
 // room again, or another policy.
 type EvictionError struct {
 	Policy string // the server's maxmemory-policy
@@ -51,7 +51,7 @@ var evictionText string
 //go:embed scripts/inspectmemory.lua
 var inspectMemoryText string
 
-var inspectMemoryScript = script(role.Repeatable, "fc9a61348933961bd3a8351633a4f95811655c0a", infoFieldText+evictionText+inspectMemoryText)
+var inspectMemoryScript = script(role.Repeatable, "4b5b264357b22414351d241c79460755e1371c7f", infoFieldText+evictionText+inspectMemoryText)
 
 // evictionRefusal returns an error if reply is the refusal of look.lua, and nil otherwise. Like guardRefusal, it is only for the
 // replies of scripts that acquire or inspect.

@@ -68,7 +68,7 @@ var inspectLockText string
 var deniedText string
 
 var (
-	inspectScript     = script(role.Repeatable, "10ebcf185a06249e2ebf1423c1d0791ccd461c69", infoFieldText+guardText+deniedText+inspectText)
+	inspectScript     = script(role.Repeatable, "2a981ac215f40bf13b7acb8501ccc1494f5971c9", infoFieldText+guardText+deniedText+inspectText)
 	inspectLockScript = script(role.Repeatable, "4a68ce0cfbb6a67cd865b580b6995d25f9ea04f5", deniedText+inspectLockText)
 )
 

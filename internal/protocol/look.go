@@ -17,6 +17,7 @@ type Origin struct {
 	Run         string        // changes with each start of the server
 	Predecessor string        // the Answer.Server of the master whose data it has started from or copied, or ""
 	Fed         bool          // it has been a replica since its start; false if unknown
+	Unfed       bool          // it has not been one; false if unknown
 	Age         time.Duration // the server has been running for at least this long
 	Loaded      bool          // it has started from an append-only file with data
 	Cluster     bool          // it is one of the masters of a Redis Cluster
@@ -48,10 +49,10 @@ var lookSetText = infoFieldText + evictionText + lookText + setText + replicaTex
 // The scripts of a plain lock have variants with look.lua, so that they still work behind a proxy that rejects that file. All
 // other acquires contain INFO anyway, and always run after look.lua.
 var (
-	lookSetScript     = script(role.Acquires, "4e78575b3860db7357c45d208bef9cc17f3fc849", lookSetText)
-	lookAcquireScript = script(role.Acquires, "f4e7922f6495a6d07ec7d2d67c13d6c74f0be573", withLook(acquireScript.Text))
-	lookWaitScript    = script(role.Acquires, "33e9d7b125e695bb369f07975c2d1c0dbf80aba6", withLook(waitScript.Text))
-	lookClaimScript   = script(role.Acquires, "d324394e67a51ee444c764b90686a426f9149a52", withLook(claimScript.Text))
+	lookSetScript     = script(role.Acquires, "75a36fdb95d5574bd336ba549b4be9621dcbe98a", lookSetText)
+	lookAcquireScript = script(role.Acquires, "a9651541df7e7da66dd375b254462b611a42a139", withLook(acquireScript.Text))
+	lookWaitScript    = script(role.Acquires, "d0f954490eea9beede52080ec8f6286ba8666099", withLook(waitScript.Text))
+	lookClaimScript   = script(role.Acquires, "12a0c65d5c473cbe1d7d1b5e197886785e0ac3b5", withLook(claimScript.Text))
 
 	lookVariants = map[*Script]*Script{&acquireScript: &lookAcquireScript, &waitScript: &lookWaitScript, &claimScript: &lookClaimScript}
 )
@@ -110,15 +111,17 @@ func (req *Request) looked(reply any, read func(any) (Answer, error)) (a Answer,
 	if refusal := evictionRefusal(reply); refusal != nil {
 		return Answer{}, refusal
 	}
-	if !req.looks() {
+	list, _ := reply.([]any)
+	tellsFull := req.CheckMemory && len(list) > 0 && list[len(list)-1] == nearlyFull
+	if !req.looks() && !tellsFull {
 		return read(reply)
 	}
-	list, _ := reply.([]any)
 	if len(list) == 0 {
 		return Answer{}, unexpected(Acquire, reply)
 	}
 	inner := list[:len(list)-1]
 	seen, isText := list[len(list)-1].(string)
+	seen, full := strings.CutSuffix(seen, nearlyFull)
 	server, origin, valid := parseSeen(seen)
 	if !isText || !valid || len(inner) == 0 && origin == nil {
 		return Answer{}, unexpected(Acquire, reply)
@@ -128,9 +131,12 @@ func (req *Request) looked(reply any, read func(any) (Answer, error)) (a Answer,
 			return Answer{}, err
 		}
 	}
-	a.Server, a.Origin = server, origin
+	a.Server, a.Origin, a.NearlyFull = server, origin, full
 	return a, nil
 }
+
+// nearlyFull ends the element of look.lua for Answer.NearlyFull.
+const nearlyFull = " full"
 
 // emptyAOF is more than the size of an append-only file without any key, in bytes.
 const emptyAOF = 100
@@ -142,6 +148,7 @@ func parseSeen(seen string) (server string, origin *Origin, valid bool) {
 		return server, nil, true
 	}
 	rest, fed := strings.CutSuffix(rest, " fed")
+	rest, unfed := strings.CutSuffix(rest, " unfed")
 	words := strings.Fields(rest)
 	if len(words) != 6 {
 		return "", nil, false
@@ -152,7 +159,7 @@ func parseSeen(seen string) (server string, origin *Origin, valid bool) {
 
 	// Exclusion: the uptime is the difference of two times in whole seconds, so the server may have started a second later.
 	age := time.Duration(uptime-1)*time.Second + time.Duration(fraction)*time.Millisecond
-	origin = &Origin{Run: words[0], Fed: fed, Age: max(age, 0), Loaded: aofSize > emptyAOF, Cluster: words[2] == "cluster"}
+	origin = &Origin{Run: words[0], Fed: fed, Unfed: unfed, Age: max(age, 0), Loaded: aofSize > emptyAOF, Cluster: words[2] == "cluster"}
 	if strings.Trim(words[1], "0") != "" {
 		origin.Predecessor = words[1]
 	}

@@ -20,6 +20,8 @@ func (c *conversation) read(cmd prepared, reply any) (Answer, error) {
 		return permitAnswer(reply)
 	case c.passes(used):
 		return c.passAnswer(reply)
+	case c.Identifies:
+		return c.BeatAnswer(reply)
 	case c.Op == Check:
 		return c.stateAndTTL(reply, nil)
 	}

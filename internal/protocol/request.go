@@ -76,16 +76,20 @@ type Request struct {
 	// runs a script instead of a plain SET.
 	Explain bool
 
-	// CheckMemory makes an Acquire with Guard fail with an [*EvictionError] if the node is about to evict locks. A
-	// Redis server is in that state if it uses more than 90 % of its maxmemory, and if its policy is volatile-ttl,
-	// volatile-lfu or allkeys-lfu. With volatile-lru or volatile-random, it must also have fewer than 1,000 keys that
-	// expire. For an Acquire without Guard, see Look. A node may ignore this field.
+	// CheckMemory makes an Acquire with Guard read the node's memory. A Redis server is nearly full if it uses more than 90 %
+	// of its maxmemory, and if its policy is volatile-ttl, volatile-lfu or allkeys-lfu. With any other volatile policy, it must
+	// also have fewer than 1,000 keys that expire. If such a server has evicted a key, the Acquire fails with an
+	// [*EvictionError]. Otherwise, the answer has NearlyFull. For an Acquire without Guard, see Look. A node may ignore this field.
 	CheckMemory bool
 
 	// Lengthen makes a Check raise the time to live to Expiry, if the key holds Value and would expire
 	// sooner. The same applies to the entry of a reader. Answer.TTL is the time to live afterwards. Such
 	// a Check creates no key, and shortens none. A node may ignore this field.
 	Lengthen bool
+
+	// Identifies makes a Check report who the server is, in Answer.Server. The request must not have Leaves or
+	// Permits. A node that ignores Look may ignore this field.
+	Identifies bool
 
 	// Leaves makes a Check remove the client from the wait queue of the lock. The field Inbox applies.
 	// Unlike a Release with Again, such a Check never deletes the key, so the holder of the lock can
@@ -246,7 +250,7 @@ type Request struct {
 	// should change nothing, and then leaves Answer.State 0.
 	//
 	// With AnyServer, the server also checks its memory, as for CheckMemory. So does a listed server S if the word "S=?"
-	// follows the list: see [MemoryUnknown]. With a policy in place of the "?", the server refuses as if it had found that policy.
+	// follows the list: see [MemoryUnknown].
 	//
 	// A node may ignore this field, and then serves the Acquire as usual. Its Lockers cannot notice that
 	// it has restarted. An Acquire with Guard must not have Look.
@@ -329,6 +333,8 @@ func (req *Request) validate() error {
 		problem = "invalid request for permits"
 	case req.Leaves && (req.Op != Check || req.Lengthen || req.AsReader || req.Permits != nil):
 		problem = "only a plain check can have Leaves"
+	case req.Identifies && (req.Op != Check || req.Leaves || req.Permits != nil):
+		problem = "only a check of the key can have Identifies"
 	case req.Pass != nil && !req.validPass():
 		problem = "invalid release of a permit"
 	case req.AsReader && !req.validForReader():

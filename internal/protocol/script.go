@@ -121,14 +121,14 @@ var (
 	passScript     = script(role.Releases, "f974328f9e24e0341d281b52bec7ab60c540680c", around(uncontendedText+deadlineText+bookingText+handoverText, replicaText+offerText, passText))
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
-	voteAcquireScript = script(role.Acquires, "a29495f779d5fd3250c713178f0f2d666477f73b", withLook(voteAcquireText))
-	voteWaitScript    = script(role.Acquires, "cf960f679a835eb6176ad65c66b839a985853eff", withLook(voteWaitText))
-	raiseExtendScript = script(role.Repeatable, "5d477222b1ee334334d956e8e86e6f4329a3a525", around(extendText, infoFieldText+tokensText, raiseText))
+	voteAcquireScript = script(role.Acquires, "5d2734ea69dba9fc4d1c943d29ee4063c1596e83", withLook(voteAcquireText))
+	voteWaitScript    = script(role.Acquires, "7b805439d0d8a8055eb1c72bb77b5cb8a924b6b8", withLook(voteWaitText))
+	raiseExtendScript = script(role.Repeatable, "093449ba2bbf48ab1d5b761ee763c6c2f2b8fb5f", around(extendText, infoFieldText+tokensText, raiseText))
 
 	// These scripts are only for requests that shorten the life of a token counter.
-	shortAcquireScript = script(role.Acquires, "0e1f0813c001018a88d19342ed52b7c30651b2b9", withLook(around(voteAcquireText, "", counterTTLText)))
-	shortWaitScript    = script(role.Acquires, "08e3883d58e1bc4995536ed21df400f506b2c038", withLook(around(voteWaitText, "", counterTTLText)))
-	shortExtendScript  = script(role.Repeatable, "7cb68deef82c97e1319b43546a833db8186ed1c6", around(raiseExtendScript.Text, "", counterTTLText))
+	shortAcquireScript = script(role.Acquires, "2c15872b36a5210ba6cdb11e9732ef4521bf3a7d", withLook(around(voteAcquireText, "", counterTTLText)))
+	shortWaitScript    = script(role.Acquires, "11073a79db6c78025d5cda5af1d6a3b4db2d5e8b", withLook(around(voteWaitText, "", counterTTLText)))
+	shortExtendScript  = script(role.Repeatable, "0914d8eaea1911dc6da1281459c0f74b73192b81", around(raiseExtendScript.Text, "", counterTTLText))
 )
 
 // around wraps script in a Lua function named "ask", and places that function between the other two
@@ -150,6 +150,7 @@ func Scripts() map[string]Script {
 		"register": registerScript, "inspect": inspectScript, "inspectlock": inspectLockScript, "record": recordScript, "forcerelease": forceScript,
 		"inspectmemory": inspectMemoryScript, "read": readScript, "peek": peekScript, "scan": scanScript,
 		"look+set": lookSetScript, "look+acquire": lookAcquireScript, "look+wait": lookWaitScript, "look+claim": lookClaimScript,
+		"beat+check": beatCheckScript, "beat+stay": beatStayScript,
 		"join+wait": joinScript, "stay": stayScript, "depart+handover": departHandoverScript, "depart+release": departReleaseScript,
 	}
 }

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -25,14 +26,11 @@ func (s *Terms) Pause() time.Duration {
 // does not notice an eviction. A start delay covers it, so a refusal would only fail calls that are right.
 func (s *Terms) guardHeedsMemory() bool { return s.Guard != 0 && s.StartDelay == 0 }
 
-// watchful reports whether the holder relies on package restart even if its process is new.
-func (s *Terms) watchful() bool { return s.Watchful && s.Pause() > 0 }
-
-// WorkDelay returns how long the work waits after the lock has been acquired.
+// WorkDelay returns how long the work waits after the lock has been acquired. After the short pause, no server is young.
 //
 // Exclusion: a new process cannot tell a first start from a restart, so the holder of a lost lock needs time to notice the loss.
 func (k *Lock) WorkDelay() time.Duration {
-	if !k.watchful() {
+	if !k.Watchful || k.Pause() == 0 {
 		return k.StartDelay
 	}
 	for _, n := range k.Nodes.All {
@@ -43,41 +41,27 @@ func (k *Lock) WorkDelay() time.Duration {
 	return 0
 }
 
-// Vigilant reports whether the lock is renewed after each [restart.Vigil].
-func (l *Lease) Vigilant() bool {
-	k := l.lock
-	if !k.watchful() || k.Polling.Enabled {
-		return false
-	}
-	for _, n := range k.Nodes.All {
-		if n.Restarts.MayTell(time.Now()) {
-			return true
-		}
-	}
-	return false
-}
-
-// PauseLeft returns how long the try o would have to wait for the first of the servers that pause. It returns 0 unless the
-// quorum needs one of them, and they can complete a quorum. If certain is false, a server that fails could complete it earlier.
-func (k *Lock) PauseLeft(o *Outcome) (left time.Duration, certain bool) {
+// PauseOf returns the pause that ends first, among those of the servers that the try o has met. It returns nil unless the quorum
+// needs one of these servers, and they can complete a quorum. If certain is false, a server that fails could complete it earlier.
+func (k *Lock) PauseOf(o *Outcome) (first *restart.Pause, certain bool) {
 	if o.Errs == nil || !o.Unreachable() {
-		return 0, false
+		return nil, false
 	}
 	var paused, failed quorum.Set
-	var ends []time.Duration
+	var pauses []*restart.Pause
 	for i, err := range o.Errs {
 		if pause := restart.PauseOf(err); pause != nil {
 			paused = paused.With(i)
-			ends = append(ends, pause.Rest())
+			pauses = append(pauses, pause)
 		} else if err != nil {
 			failed = failed.With(i)
 		}
 	}
 	blocks := func(nodes quorum.Set) bool { return k.Nodes.Rule.Judge(quorum.Votes{No: nodes}) == quorum.Lost }
 	if blocks(failed) {
-		return 0, false
+		return nil, false
 	}
-	return slices.Min(ends), blocks(paused)
+	return slices.MinFunc(pauses, func(a, b *restart.Pause) int { return cmp.Compare(a.Rest(), b.Rest()) }), blocks(paused)
 }
 
 // WithCurrentPauses returns a copy of f that tells how long each pause lasts from now on. A call sleeps through a pause, so the

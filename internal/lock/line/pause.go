@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/lock/restart"
 )
 
 // This file lets a call outwait the pause after a restart or a failover: see package restart.
@@ -16,17 +17,25 @@ const spreadShare = 16
 // A serverPause is the time in which the servers that a call needs have no vote. The zero value is over.
 type serverPause struct {
 	period
-	certain bool // see [lease.Lock.PauseLeft]
+	certain     bool // see [lease.Lock.PauseOf]
+	countsTries bool // the call uses up its tries meanwhile, as it would in redsync
 }
 
-// serverPauseOf returns the pause that the try o has met.
-func serverPauseOf(lock *lease.Lock, o *lease.Outcome) serverPause {
-	left, certain := lock.PauseLeft(o)
-	if left == 0 {
-		return serverPause{}
+// recordPause updates c.pause and c.barred after the try o.
+func (c *call) recordPause(o *lease.Outcome) {
+	c.pause = serverPause{}
+	met, certain := c.lock.PauseOf(o)
+	if met == nil || met.Rest() == 0 {
+		return
 	}
-	spread := lock.Machine.N(min(left/spreadShare, tryEvery) + 1)
-	return serverPause{periodOf(left + spread), certain}
+	restarted := met.Cause == restart.Restart
+	if until := c.line.nestedUntil(c.lock, c.patientUntil); restarted && !until.IsZero() {
+		c.barred = time.Now().After(until) // until then, the pause is a failure like any other
+		return
+	}
+	left := met.Rest()
+	spread := c.lock.Machine.N(min(left/spreadShare, tryEvery) + 1)
+	c.pause = serverPause{period: periodOf(left + spread), certain: certain, countsTries: !restarted && c.lock.CountsTries()}
 }
 
 // nextTry returns when a call asks again during the pause.

@@ -8,7 +8,7 @@ import (
 )
 
 // tries counts the tries of a call. A try is the end of a retry delay, whether or not the goroutine then sends a request.
-// Requests for other reasons do not count, and neither do the tries during the pause of a server.
+// Requests for other reasons do not count, and neither do the tries during the pause after a restart.
 type tries struct {
 	lock    *lease.Lock
 	rules   *waitRules
@@ -38,7 +38,7 @@ func (t *tries) count(now time.Time, seated bool) bool {
 		t.current = t.rules.Tries
 	case !t.isDue(now):
 		return false
-	case t.due.After(t.pause.end):
+	case t.due.After(t.pause.end) || !t.kept():
 		t.current++
 	}
 	t.due = time.Time{}
@@ -51,7 +51,7 @@ func (t *tries) schedule(sends bool) time.Time {
 	switch {
 	case !sends && !t.observable():
 		t.due = time.Time{}
-	case t.pause.lasts(): // the user's delays are for the tries that count
+	case t.pause.lasts() && t.kept(): // the user's delays are for the tries that count
 		t.due = earliest(t.due, t.pause.nextTry())
 	case !t.due.IsZero():
 	case sends:
@@ -62,6 +62,9 @@ func (t *tries) schedule(sends bool) time.Time {
 	}
 	return earliest(t.due, t.until)
 }
+
+// kept reports whether the remaining tries wait for the end of a pause. The last one always does.
+func (t *tries) kept() bool { return !t.pause.countsTries || t.current >= t.rules.Tries-1 }
 
 // keepOne makes the next try the last one.
 func (t *tries) keepOne() { t.current = max(t.current, t.rules.Tries-1) }

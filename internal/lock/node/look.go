@@ -42,9 +42,9 @@ func onlyLooked(a *protocol.Answer) bool { return a.State == 0 && a.Server != ""
 //
 // Exclusion: a server that may have lost locks has no vote, even if it has set the key.
 func (n *Node) judge(q *request.Spec, look string, start time.Time, a *protocol.Answer, err error) error {
-	seen := restart.Sighting{Server: a.Server, Origin: a.Origin, Look: look, Name: q.Name, Sent: start, At: time.Now(), Rehashes: n.Rehashes}
+	seen := restart.Sighting{Server: a.Server, Origin: a.Origin, Full: a.NearlyFull, Look: look, Name: q.Name, Sent: start, At: time.Now(), Rehashes: n.Rehashes}
 	if full := protocol.EvictionOf(err); full != nil && full.Server != "" { // without a server, the client would stop looking
-		seen.Server, seen.Origin, seen.Policy = full.Server, full.Origin, full.Policy
+		seen.Server, seen.Origin, seen.Full = full.Server, full.Origin, true
 		n.Restarts.Judge(seen, q.Call) // the server has no vote in any case
 	}
 	if err != nil {

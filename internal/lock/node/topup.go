@@ -7,7 +7,7 @@ import (
 )
 
 // A top-up sets or lengthens the key of a lock on a server that has missed a request. This file decides when each top-up runs,
-// and package round sends the requests.
+// and package round sends the requests. Package lease uses the same queue to examine and set keys after a change of master.
 //
 // The top-ups of a client wait in one queue. The first one runs alone, as a scout, and the others follow once the scout has
 // found that the server works. A dead server therefore receives about one request a second, however many locks are held.
@@ -110,8 +110,11 @@ func (n *Node) CloseTopUps() {
 	q.dispatch()
 }
 
-// Stop prevents further attempts. It does not wait for a running one.
+// Stop prevents further attempts. It does not wait for a running one. The receiver may be nil.
 func (t *TopUpJob) Stop() {
+	if t == nil {
+		return
+	}
 	q := &t.node.topUpQueue
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -17,9 +17,6 @@ const (
 	coarseness = 2 * time.Second
 )
 
-// Patience returns how much time a call with the given [Call.Pause] needs to outwait a whole pause after a failover.
-func Patience(pause time.Duration) time.Duration { return patientShare * (overlap + pause) }
-
 // A master is a server under one [protocol.Answer.Server].
 type master struct {
 	id, run  string
@@ -36,24 +33,26 @@ type losses struct {
 	restarted time.Time // a restart has lost the locks from before this time
 	succeeded time.Time // the client has found the master in the place of another one, which usually loses nothing
 	lastUsed  time.Time // when the client last saw that other master
+	opened    time.Time // from about this time on, the holders can have reached the master
 }
 
-// pause returns how long m still has no vote for the call c. The result has a Left of at most 0 if m has a vote.
+// pause returns how long m still has no vote for the call c. The result has a Left of 0 if m has a vote. A further pause can
+// follow that of a restart.
 func (m *master) pause(c Call, now time.Time) Pause {
-	p := Pause{ends: m.restarted.Add(c.Pause)}
-	if ends := m.succeeded.Add(overlap + c.Pause); ends.After(p.ends) && m.concerns(c, ends.Sub(now), now) {
-		p = Pause{Failover: true, ends: ends}
-	}
-	if p.ends.After(now) {
-		p.Left = p.ends.Sub(now)
-	}
-	return p
-}
-
-// concerns reports whether the call c waits for the given rest of the pause after a failover.
-func (m *master) concerns(c Call, left time.Duration, now time.Time) bool {
+	restart := m.restarted.Add(c.Pause)
+	failover := m.succeeded.Add(overlap + c.Pause)
+	short := m.opened.Add(min(ShortPause, c.Pause))
 	justUsed := m.succeeded.Sub(m.lastUsed) < overlap+c.Pause
-	return left > 0 && justUsed && left <= c.PatientUntil.Sub(now)/patientShare
+	nested := !c.NestedUntil.IsZero()
+	switch {
+	case restart.After(now):
+		return newPause(Restart, restart, now)
+	case c.outwaits(failover, now) && justUsed && !nested:
+		return newPause(Failover, failover, now)
+	case c.outwaits(short, now) && c.Alone && (!nested || short.Before(c.NestedUntil)):
+		return newPause(NewMaster, short, now)
+	}
+	return Pause{}
 }
 
 // meet judges and remembers a master that the client sees for the first time. The caller holds mu.
@@ -64,15 +63,23 @@ func (w *Watch) meet(s Sighting) *master {
 	started := s.At.Add(-s.Origin.Age) // at the latest
 	witnessed := w.witnessed(s, started)
 	old := w.predecessor(s, witnessed)
+	m.opened = started
 	if old != nil {
 		old.replaced = true
 		m.losses = old.losses
+		m.opened = s.At // the address may have led elsewhere until now
 	}
 
 	switch {
 	case old != nil && old.run == m.run && s.Origin.Predecessor == "": // it has only created or freed its replication backlog
-	case old != nil && old.ranBeside(s.Origin, started):
+		m.opened = old.opened
+	case old != nil && old.wasCopied(s.Origin, started):
 		m.succeeded, m.lastUsed = s.At, old.seen
+	case old != nil && old.seen.After(started): // a replacement, which lacks all that the old master has granted beside it
+		m.restarted = started
+		if s.At.Sub(old.seen) < MaxPause {
+			m.restarted = s.At
+		}
 	case s.Origin.Loaded:
 	case witnessed || old != nil:
 		m.restarted = started
@@ -87,10 +94,10 @@ func (w *Watch) meet(s Sighting) *master {
 	return m
 }
 
-// ranBeside reports whether m was still running when its successor had started, which rules out a restart. The predecessor of
-// the origin alone does not show that, because a server that restarts from a snapshot has one too.
-func (m *master) ranBeside(successor *protocol.Origin, started time.Time) bool {
-	return m.seen.After(started) || successor.Fed && successor.Predecessor == m.id
+// wasCopied reports whether the successor of m has been a replica. Its predecessor alone does not show that, because a server that
+// restarts from a snapshot has one too. If the successor does not tell, it must have run beside m.
+func (m *master) wasCopied(successor *protocol.Origin, started time.Time) bool {
+	return successor.Fed || !successor.Unfed && successor.Predecessor != "" && m.seen.After(started)
 }
 
 // witnessed reports whether a server has started after the client's first look. An older one may be another shard. The caller

@@ -13,10 +13,23 @@ import (
 // refusal by the server.
 type Pause struct {
 	Left     time.Duration // as of the server's answer
-	Failover bool          // only the calls that can outwait the pause have this error
-	NoEffect bool          // the server has only told who it is
+	Cause    Cause
+	NoEffect bool // the server has only told who it is
 
 	ends time.Time
+}
+
+// A Cause tells why a server pauses.
+type Cause uint8
+
+const (
+	Restart   Cause = 1 + iota // all calls pause
+	Failover                   // only the calls that can outwait the pause have its error
+	NewMaster                  // like Failover, for the short pause
+)
+
+func newPause(cause Cause, ends, now time.Time) Pause {
+	return Pause{Left: ends.Sub(now), Cause: cause, ends: ends}
 }
 
 // PauseOf returns the Pause that err is or wraps, or nil.
@@ -41,13 +54,15 @@ func (p *Pause) Current() *Pause {
 
 func (p *Pause) Error() string { return p.Word(message.Style{}) }
 
+var formats = map[Cause]string{
+	Restart:   "the server has restarted and may have lost locks, so new locks pause for another %v",
+	Failover:  "the server has replaced another master and may have lost locks, so calls that can wait pause for another %v",
+	NewMaster: "the server has just started or become the master, so calls that can wait pause for another %v",
+}
+
 // Word implements [message.Wording].
 func (p *Pause) Word(s message.Style) string {
-	left := protocol.QuarantineLeft(p) // rounded up
-	if p.Failover {
-		return s.Sprintf("the server has replaced another master and may have lost locks, so calls that can wait pause for another %v", left)
-	}
-	return s.Sprintf("the server has restarted and may have lost locks, so new locks pause for another %v", left)
+	return s.Sprintf(formats[p.Cause], protocol.QuarantineLeft(p)) // rounded up
 }
 
 func (p *Pause) Unwrap() error { return protocol.Quarantined(p.Left) }

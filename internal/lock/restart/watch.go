@@ -2,13 +2,15 @@
 // still valid. It sends nothing, and stores nothing on the servers: see [protocol.Request.Look].
 //
 //	what the client sees                                 who pauses                  for how long
-//	its first server, or a server that tells nothing     no call
-//	a restart from an append-only file                   no call
-//	any other restart                                    every call                  one expiry from the server's start
+//	a restart without an append-only file                every call                  one expiry from the server's start
+//	a replacement that has never copied the old master   every call                  one expiry from the meeting, or the start
 //	the successor of a master that it has just used      calls that can outwait it   one expiry and a second
-//	its first server, and that server has just started   a watchful holder's work    a second
+//	any other successor of a Locker's only server        calls that can outwait it   the short pause, from the meeting
+//	a Locker's first and only server                     calls that can outwait it   the short pause, from the server's start
+//	a first server that has just started                 a watchful holder's work    a second, unless the call has paused
+//	a server that tells nothing                          no call
 //
-// It also remembers for a few seconds whether a server is about to evict locks. Such a server refuses each try by itself.
+// It also remembers for a few seconds whether a server has room. Otherwise, each try reads the server's memory.
 //
 // Invariant: no pause lasts longer than [MaxPause] and a second, by the client's own clock.
 package restart
@@ -25,8 +27,10 @@ const (
 	// MaxPause limits the pause of a lock with a long expiry.
 	MaxPause = 30 * time.Second
 
-	// A watchful holder renews its lock after each Vigil, so it has noticed the loss of its key within Youth.
-	Vigil = 250 * time.Millisecond
+	// ShortPause is the time in which the holders set their keys again on a new master. Go-redis may need a second to dial again.
+	ShortPause = 2 * time.Second
+
+	// Youth is the time in which the heartbeat shows a watchful holder the loss of its key, and its work stops.
 	Youth = time.Second
 
 	// keptFor is how long a master that is no longer seen is remembered at least.
@@ -40,10 +44,16 @@ const (
 type Call struct {
 	Pause        time.Duration // the expiry of the lock, at most MaxPause; 0 if the call does not look
 	PatientUntil time.Time     // until when the call can wait; zero if it waits for no pause
+	Alone        bool          // the Locker has only one pool, so holders set their keys again in the short pause
 
-	// NestedUntil is zero unless the goroutine holds another lock, which a pause would use up. Until that time, the call still
-	// waits for slow or failing servers that could complete a quorum without the paused ones.
+	// NestedUntil is zero unless the client holds another lock, which a pause would use up. Until that time, the call makes the
+	// short pause, and waits for slow or failing servers that could complete a quorum without the paused ones.
 	NestedUntil time.Time
+}
+
+// outwaits reports whether c has time for a pause that ends at the given time. It returns false if that pause is over.
+func (c Call) outwaits(ends, now time.Time) bool {
+	return ends.After(now) && ends.Sub(now) <= c.PatientUntil.Sub(now)/patientShare
 }
 
 // Overdue reports whether the call is nested, and its NestedUntil has passed.
@@ -56,9 +66,10 @@ type Watch struct {
 	mu      sync.Mutex
 	masters []*master
 	first   time.Time // when the first look that has succeeded was sent
+	latest  string    // the id of the master that has answered the latest look
 	all     string    // the protocol.Request.Look that lists all masters; empty if it must be built again
-	allEnds time.Time // when the first reading in all is outdated; zero if all of them are
-	guarded reading   // see GuardedMemory
+	allEnds time.Time // when the first reading in all is outdated; zero if no master has room
+	guarded reading   // see GuardedHasRoom
 	young   time.Time // until when a server that has no pause is younger than Youth
 
 	blind   bool      // the server has never told who it is, and will not
@@ -91,25 +102,24 @@ func (w *Watch) looks(now time.Time) bool { return !w.blind && !now.Before(w.dou
 // list returns the protocol.Request.Look that lets the given masters grant a lock, unless they are about to evict it. The result is
 // right until the time ends, or for ever if that is zero.
 func list(masters []*master, now time.Time) (look string, ends time.Time) {
-	ids, verdicts := "-", ""
+	ids, questions := "-", ""
 	for _, m := range masters {
 		ids += " " + m.id
-		verdict := m.memory.verdict(now)
-		if verdict != "" {
-			verdicts += " " + m.id + "=" + verdict
-		}
-		if verdict != protocol.MemoryUnknown && (ends.IsZero() || m.memory.ends.Before(ends)) {
+		switch {
+		case !m.memory.hasRoom(now):
+			questions += " " + m.id + "=" + protocol.MemoryUnknown
+		case ends.IsZero() || m.memory.ends.Before(ends):
 			ends = m.memory.ends
 		}
 	}
-	return ids + verdicts, ends
+	return ids + questions, ends
 }
 
 // A Sighting is the answer to an acquire that has looked.
 type Sighting struct {
 	Server string           // see [protocol.Answer]
 	Origin *protocol.Origin // see [protocol.Answer]
-	Policy string           // see [pool.EvictionError]; empty unless the server has refused the acquire for that reason
+	Full   bool             // the server is nearly full, whether or not it has refused the acquire for that reason
 	Look   string           // of the acquire
 	Name   string           // of the lock
 	Sent   time.Time        // read before the acquire was sent
@@ -133,11 +143,12 @@ func (w *Watch) Judge(s Sighting, c Call) *Pause {
 	if m == nil {
 		m = w.meet(s)
 	}
+	w.latest = m.id
 	if !s.Sent.Before(m.seen) { // Exclusion: after a slow answer, s.At could make a restart look like a failover
 		m.seen, m.name = s.Sent, s.Name
 	}
 	if s.readsMemory() {
-		m.memory.record(s.Policy, s.Sent)
+		m.memory.record(s.Full, s.Sent)
 		w.all = ""
 	}
 	if p := m.pause(c, s.At); p.Left > 0 {
@@ -189,11 +200,12 @@ func (w *Watch) Refuse(definite bool, now time.Time) {
 	}
 }
 
-// MayTell returns false if the server is known not to tell who it is.
-func (w *Watch) MayTell(now time.Time) bool {
+// Latest returns the id of the master that has answered the latest look, or "". The second result is false if the server is known
+// not to tell who it is.
+func (w *Watch) Latest(now time.Time) (server string, mayTell bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.looks(now)
+	return w.latest, w.looks(now)
 }
 
 // Young reports whether a server has just started, and the client cannot tell whether it has replaced another one.

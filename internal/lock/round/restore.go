@@ -15,8 +15,8 @@ func (c *Claim) restores(q *request.Spec, a protocol.Answer) bool {
 	return q.Restore && a.State == protocol.Absent && c.Owner.Holds() && c.Owner.Valid()
 }
 
-// restore sets the key again after the extension q, which began at the given time, has not found it.
-func (c *Claim) restore(ctx context.Context, n *node.Node, q *request.Spec, start time.Time) (protocol.Answer, error) {
+// Restore sets the key on a Locker's only node, after the extension q from the given time has not found it. It uses no lane.
+func (c *Claim) Restore(ctx context.Context, n *node.Node, q *request.Spec, start time.Time) (protocol.Answer, error) {
 	spent := time.Since(start)
 	again := q.Restoration().After(q, spent)
 	if q.Hard {

@@ -6,7 +6,7 @@ import (
 	"github.com/redlatch/redlatch/internal/protocol"
 )
 
-// look tests [protocol.Request.Look]. A node may ignore that field, but must then serve the Acquire.
+// look tests [protocol.Request.Look] and Identifies. A node may ignore these fields, but must then serve the Acquire.
 func (c conformance) look(t *testing.T) {
 	name := c.name(t, "first")
 	release := protocol.Request{Op: protocol.Release, Name: name, Value: "first"}
@@ -35,6 +35,12 @@ func (c conformance) look(t *testing.T) {
 		if a := c.want(t, protocol.Other, rival); a.Server != met.Server {
 			t.Errorf("for a taken lock: got the server %q, want %q", a.Server, met.Server)
 		}
+
+		beat := protocol.Request{Op: protocol.Check, Name: name, Value: "first", Identifies: true}
+		held := c.want(t, protocol.Yes, beat)
 		c.want(t, protocol.Yes, release)
+		if free := c.want(t, protocol.Absent, beat); held.Server != met.Server || free.Server != met.Server {
+			t.Errorf("with Identifies: got the servers %q and %q, want %q", held.Server, free.Server, met.Server)
+		}
 	}
 }

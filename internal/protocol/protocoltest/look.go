@@ -11,9 +11,12 @@ import (
 // serverID is the [protocol.Answer.Server] of a Server, which never restarts.
 const serverID = "0123456789"
 
-// lookOrScript is like [Server.script], and also emulates look.lua for a server that has been running for a day. The caller
-// holds s.mu.
+// lookOrScript is like [Server.script], and also emulates look.lua and beat.lua for a server that has been running for a day.
+// The caller holds s.mu.
 func (s *Server) lookOrScript(name string, keys int, args []string) string {
+	if name == "beat+check" {
+		return withElement(s.script("check", keys, args), bulk(serverID))
+	}
 	inner, isVariant := strings.CutPrefix(name, "look+")
 	if !isVariant && !strings.Contains(name, "vote+") {
 		return s.script(name, keys, args)

@@ -1,8 +1,8 @@
--- A function that tells whether the server is about to evict locks, for look.lua and inspectmemory.lua. info.lua comes before it.
+-- Functions that tell whether the server is about to evict locks, for look.lua and inspectmemory.lua. info.lua comes before them.
 
--- evicting returns the server's maxmemory-policy if more than 90 % of the memory is in use, and if that policy would evict locks
--- first. It returns nil otherwise, and also if the server does not report a figure that it needs.
-local function evicting()
+-- dangerousPolicy returns the server's maxmemory-policy if more than 90 % of the memory is in use, and if that policy would evict
+-- locks first. It returns nil otherwise, and also if the server does not report a figure that it needs.
+local function dangerousPolicy()
 	local memory = info('memory')
 	local function bytes(name)
 		return tonumber(field(memory, '\n' .. name .. ':', '^%d+') or '0')
@@ -17,7 +17,7 @@ local function evicting()
 	if policy == 'volatile-ttl' or policy == 'volatile-lfu' or policy == 'allkeys-lfu' then
 		return policy
 	end
-	if policy ~= 'volatile-lru' and policy ~= 'volatile-random' then
+	if not string.find(policy or '', '^volatile%-') then
 		return nil
 	end
 
@@ -28,3 +28,10 @@ local function evicting()
 	end
 	return keyspace ~= '' and expiring < 1000 and policy or nil
 end
+
+-- hasEvicted reports whether the server has evicted a key since its start, or does not tell. Data that does not grow can fill a
+-- server for ever without any eviction.
+local function hasEvicted()
+	return field(info('stats'), '\nevicted_keys:', '^%d+') ~= '0'
+end
+

@@ -23,11 +23,11 @@ local function moves()
 end
 
 -- ids returns the server's run id, its replication id and the offset of its second replication id. It
--- returns nothing unless the server reports all three.
+-- returns nothing unless the server reports all three. An id of zeros does not count.
 local function ids()
-	local run = field(redis.call('INFO', 'server'), 'run_id:', '^%x+')
+	local run = field(redis.call('INFO', 'server'), 'run_id:', '^0*[1-9a-fA-F]%x*')
 	replicationText = redis.call('INFO', 'replication')
-	local id, second = field(replicationText, 'master_replid:', '^%x+'), field(replicationText, 'second_repl_offset:', '^%-?%d+')
+	local id, second = field(replicationText, 'master_replid:', '^0*[1-9a-fA-F]%x*'), field(replicationText, 'second_repl_offset:', '^%-?%d+')
 	if run and id and second then
 		return run, id, second
 	end
@@ -45,12 +45,16 @@ local function quarantine(milliseconds)
 end
 
 -- young returns for how many milliseconds the guard still refuses this server: 0 or less once the
--- server has kept its data for the given time. If the server does not report its ids, young returns
--- nil and an error.
+-- server has kept its data for the given time. If the server does not report its ids, or lacks its
+-- replicas, young returns nil and an error.
 local function young(key, milliseconds)
 	local run, id, second = ids()
 	if not run then
 		return nil, unguarded()
+	end
+	local refusal = noReplicas()
+	if refusal then
+		return nil, refusal
 	end
 	local stored, was, of, moved, since = redis.call('GET', key), nil, nil, nil, nil
 	if stored then

@@ -1,4 +1,4 @@
--- Functions that read the command INFO, for look.lua, fence.lua and guard.lua.
+-- Functions that read the command INFO, for look.lua, beat.lua, fence.lua and guard.lua.
 
 -- replicationText is the reply to INFO replication, once the script has asked for it.
 local replicationText
@@ -17,5 +17,14 @@ end
 local function field(text, name, pattern)
 	local _, last = string.find(text, name, 1, true)
 	return last and string.match(text, pattern, last + 1)
+end
+
+-- noReplicas returns an error if the server has none of the replicas that min-replicas-to-write requires. Up to 6.0.16 and 6.2.6,
+-- Redis lets scripts ignore that setting. The script must have set replicationText.
+local function noReplicas()
+	local cutOff = not redis.acl_check_cmd and string.find(replicationText, 'min_slaves_good_slaves:0', 1, true)
+	if cutOff and string.find(replicationText, 'role:master', 1, true) then
+		return redis.error_reply('NOREPLICAS Not enough good replicas to write.')
+	end
 end
 

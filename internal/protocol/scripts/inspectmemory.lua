@@ -5,5 +5,5 @@
 --
 -- Reply: the refusal of look.lua, or ''
 
-local policy = string.find(info('replication'), 'role:master', 1, true) and evicting()
-return policy and 'EVICTION ' .. policy .. ' ' or ''
+local policy = string.find(info('replication'), 'role:master', 1, true) and dangerousPolicy()
+return policy and hasEvicted() and 'EVICTION ' .. policy .. ' ' or ''

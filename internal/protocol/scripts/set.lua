@@ -5,7 +5,7 @@
 -- ARGV[1]  the value of the client that asks
 -- ARGV[2]  the time to live to set, in milliseconds
 --
--- Reply: 'ID' the lock was acquired on a server that the client has listed, {1, seen} it was acquired on another server,
+-- Reply: 'ID' the lock was acquired on a server that the client has listed, {1, seen} it was acquired, and seen says more,
 -- {0, seen} the key exists already. After an error, the script goes on with the variable set.
 
 local set = redis.pcall('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])

@@ -130,7 +130,7 @@ func (n *Node) send(ctx context.Context, req protocol.Request) (protocol.Answer,
 		return protocol.Answer{}, errNoFenceOrGuard
 	}
 	if len(n.own) == 0 { // a mock may know only SetNX
-		req.Look = ""
+		req.Look, req.Identifies = "", false
 	}
 	bounded, cancel := n.bound(ctx, req)
 	defer cancel()
@@ -211,7 +211,7 @@ func (n *Node) askWithoutQueue(conn redis.Conn, req protocol.Request, start time
 		case again || n.resends && (!req.Reused || time.Since(start) >= driver.ReadTimeout(n.own)),
 			n.votes && req.Explain && !req.Reused:
 			checked, err := notSet(conn, req, start)
-			checked.Server, checked.Origin = a.Server, a.Origin
+			checked.Server, checked.Origin, checked.NearlyFull = a.Server, a.Origin, a.NearlyFull
 			return checked, err
 		}
 		// The key exists. If the program reuses lock values, the key might even hold req.Value. Assume that another
@@ -226,6 +226,9 @@ func (n *Node) askWithoutQueue(conn redis.Conn, req protocol.Request, start time
 			return a, err
 		}
 		return run(conn, req, releaseScript)
+	}
+	if req.Identifies {
+		return identify(conn, req)
 	}
 	if req.Lengthen && n.known { // a pool of an unknown type might not support the script
 		return lengthen(conn, req)
@@ -250,6 +253,16 @@ func setNX(conn redis.Conn, req protocol.Request) (protocol.Answer, error) {
 		return protocol.Answer{State: protocol.Yes}, nil
 	}
 	return protocol.Answer{State: protocol.Other}, nil
+}
+
+// identify serves a Check that asks who the server is.
+func identify(conn redis.Conn, req protocol.Request) (protocol.Answer, error) {
+	script, keyAndArgs := req.BeatScript()
+	reply, err := conn.Eval(redis.NewScript(1, script.Text, script.Hash), keyAndArgs...)
+	if err != nil {
+		return protocol.Answer{}, err
+	}
+	return req.BeatAnswer(plain(reply))
 }
 
 // lengthen serves a Check that lengthens the key.

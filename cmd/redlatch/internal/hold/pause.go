@@ -26,22 +26,22 @@ type cause struct {
 	format string // of the report; takes the names of the servers, the remaining time, and "has" or "have"
 }
 
-var (
-	byGuard    = cause{"the restart guard", "the restart guard of %[1]s allows no new lock for another %[2]s"}
-	byRestart  = cause{"the pause after a restart", "%[1]s %[3]s restarted and may have lost locks, so new locks pause for another %[2]s"}
-	byFailover = cause{"the pause after a failover", "%[1]s %[3]s replaced another master and may have lost locks, so this run pauses for another %[2]s"}
-)
+var byGuard = cause{"the restart guard", "the restart guard of %[1]s allows no new lock for another %[2]s"}
+
+// byDefault contains the causes of the default pause.
+var byDefault = map[restart.Cause]cause{
+	restart.Restart:   {"the pause after a restart", "%[1]s %[3]s restarted and may have lost locks, so new locks pause for another %[2]s"},
+	restart.Failover:  {"the pause after a failover", "%[1]s %[3]s replaced another master and may have lost locks, so this run pauses for another %[2]s"},
+	restart.NewMaster: {"the pause on a new master", "%[1]s %[3]s just started or become the master, so this run pauses for another %[2]s"},
+}
 
 // pauseOf returns the pause of a server whose failure matches [pool.ErrQuarantined].
 func pauseOf(failure error) pause {
 	ends := time.Now().Add(protocol.QuarantineLeft(failure))
-	switch p := restart.PauseOf(failure); {
-	case p == nil:
-		return pause{ends, byGuard}
-	case p.Failover:
-		return pause{ends, byFailover}
+	if p := restart.PauseOf(failure); p != nil {
+		return pause{ends, byDefault[p.Cause]}
 	}
-	return pause{ends, byRestart}
+	return pause{ends, byGuard}
 }
 
 // pauseLeft returns how long pauses leave too few servers to grant the lock. It returns 0 if they are not the reason why too

@@ -56,8 +56,11 @@ func NewBatchingPool(delegate client.UniversalClient) redis.Pool {
 func describe(delegate client.UniversalClient) goredis.Client {
 	own := driver.Unwrap[client.Client, client.Cmdable](delegate)
 	connections := 0
+	var dial func(context.Context) error
 	if c := driver.Only[client.Client](own); c != nil {
-		connections = c.Options().PoolSize
+		options := c.Options()
+		connections = options.PoolSize
+		dial = goredis.DialWith(options.Dialer, options.Network, options.Addr)
 	}
 	return goredis.Client{
 		ID:   delegate,
@@ -68,6 +71,7 @@ func describe(delegate client.UniversalClient) goredis.Client {
 		Shards:      shards(own),
 		Cluster:     driver.Has[client.ClusterClient](own),
 		Connections: connections,
+		Dial:        dial,
 		Connected:   func() bool { return connections == 0 || delegate.PoolStats().TotalConns > 0 }, // a cluster client might block
 		Pipeline:    pipeline(delegate),
 		Command:     command(delegate),
