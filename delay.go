@@ -12,7 +12,7 @@ import (
 // has vanished, that holder has stopped by then. It does not matter why the key has vanished: a restart, a failover, a
 // network split, an eviction or FLUSHDB. Unlike [WithRestartGuard], the option needs no feature of the servers. Each turn
 // takes d longer, so use the option for leaders, cron jobs and migrations. The default, 0, means no delay.
-// A delay replaces the pause that otherwise follows a restart or a failover, and the refusal of a server that would evict locks.
+// A delay replaces the pause and the stand-in after a restart or a failover, and the refusal of a server that evicts locks.
 //
 // All clients of the lock must use this option. The duration must cover the longest expiry of these clients, plus the
 // time for which an old master can go on serving after a failover: see docs/operating.md. With default settings, 16 s

@@ -78,5 +78,5 @@ func asJob(p private.Mutex) {
 	terms := p.Terms()
 	terms.Once = true
 	terms.Watchful = true
-	terms.Polling = lease.Polling{} // the holder must renew often even then
+	terms.Polling = lease.Polling{} // Once ignores WithPolling
 }

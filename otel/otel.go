@@ -37,11 +37,10 @@
 // the program rarely uses locks. The call can belong to any Locker with the same hook and the same Redis client, so a
 // program may create a Locker for each request. Each of these Lockers adds its own failure to redlatch.node.failures.
 //
-// A node also counts as failing while it pauses after a restart or a failover. If an outage precedes the pause, each of the
-// two adds a failure to redlatch.node.failures, and the pause has the error.type "quarantined".
+// A node also counts as failing while it pauses after a start, a restart or a failover. If an outage precedes the pause, each
+// of the two adds a failure to redlatch.node.failures, and the pause has the error.type "quarantined".
 //
-// By default, redlatch.Locker.Lead renews its lock every 250 ms, so leaders can dominate redlatch.extend.duration. A successful
-// renewal adds no span and no event to a trace.
+// A successful renewal adds no span and no event to a trace.
 //
 // A lock that is neither extended nor released counts as held until a second after its expiry. Once the work is done, a
 // lock no longer counts as held, even if the servers keep it for WithMinHold. Each reader counts as one held lock.
@@ -67,7 +66,7 @@
 //	config        the configuration is invalid
 //	closed        the Locker was closed
 //	taken         another client holds the lock
-//	quarantined   nodes pause after a restart or a failover, or because of redlatch.WithRestartGuard
+//	quarantined   nodes pause after a start, a restart or a failover, or because of redlatch.WithRestartGuard
 //	no_answer     nodes have not answered in time
 //	no_quorum     too few nodes have agreed
 //	not_retained  the work is done, but the nodes might not retain the lock: see redlatch.WithMinHold

@@ -18,6 +18,6 @@ var (
 // Its field Err has the error of the client library, or nil.
 type ServerError = protocol.ServerError
 
-// An EvictionError means that a server refuses new locks, because it is nearly full, and would evict locks first. Its
-// field Policy has the maxmemory-policy.
+// An EvictionError means that a server refuses new locks, because it is nearly full, has evicted a key, and evicts locks
+// first. Its field Policy has the maxmemory-policy.
 type EvictionError = protocol.EvictionError

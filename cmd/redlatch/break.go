@@ -35,7 +35,7 @@ NAME is the exact name of one lock. Break never releases locks by pattern. If
 locks match NAME as a pattern, such as 'app:*', break names them and fails. It
 also fails if it cannot search for a NAME that contains an asterisk.
 
-The holder notices the loss only when it tries to renew the lock. Until then, it
+The holder may not notice the loss before it renews the lock. Until then, it
 continues its work. So break first waits until the lock would have expired.
 
 With --now, break releases the lock at once, although the holder may still work.

@@ -136,27 +136,28 @@ A server that has lost a key could grant the lock to a second holder. By
 default, redlatch guards against that if scripts may call INFO.
 
 If the server restarts without its append-only file while redlatch waits,
-redlatch pauses for one --expiry from that start, at most 30 seconds. If -w ends
-first, the status is 69. After a failover, a waiting redlatch pauses for a
-second longer, unless that would take more than half of the rest of -w.
+redlatch pauses for one --expiry, at most 30 seconds. If -w ends first, the
+status is 69. After a failover, a waiting redlatch pauses for a second longer,
+unless that would take more than half of the rest of -w.
 
-A new redlatch cannot tell a restart from a first start. On a server that is
-younger than about 2 seconds, it starts the command a second later. An earlier
-holder renews its lock every 250 ms, so it has sent SIGTERM by then if it can
-reach the server. A command that needs longer to stop can overlap with the next
-one.
+With one server, a holder whose key is lost in this way sends SIGTERM, and sets
+a stand-in: a new key that keeps other clients out until the command has ended.
+That needs an --expiry of at most 30 seconds. To give holders time, redlatch
+makes a short pause of 2 seconds on a server that has just started or become the
+master. If it cannot pause, as with -n or several servers, it starts the command
+a second later on a server that has just started.
 
-A server that is nearly full grants no lock if its maxmemory-policy would evict
-locks first.
+A server that is nearly full grants no lock once it has evicted a key, if its
+maxmemory-policy evicts locks first.
 
 --restart-guard 0 turns all of that off.
 
-The default does not cover a run that begins after a failover, a lock that
---once or --min-hold retains, or an append-only file that has lost writes. For
-those, give all clients of the lock --start-delay or --restart-guard, which
-replace the default. The time must cover their longest --expiry, plus the time
-for which an old master keeps serving after a failover. To test a value, pass it
-to redlatch check.
+The default does not cover a new or hurried run that arrives before the
+stand-in, or a lock that --once or --min-hold retains. For those, give all
+clients of the lock --start-delay or --restart-guard, which replace the default.
+The time must cover their longest --expiry, plus the time for which an old
+master keeps serving after a failover. To test a value, pass it to redlatch
+check.
 
 With --start-delay, redlatch holds the lock for that time before it starts the
 command. -n, -w and --max-hold do not count the delay. --min-hold counts it, but

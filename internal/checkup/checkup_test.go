@@ -415,7 +415,7 @@ error    clients use majority(#0), registered on #0, which conflicts with majori
 warning  #1: with maxmemory-policy allkeys-lru, the server may evict locks when its memory is full: set it to noeviction, and keep other data elsewhere; until then, use WithStartDelay(8s) or longer
 warning  #2: the server does not answer: connection refused
 warning  #2: the check cannot see clients that started while this server was down: verify which lists of servers are deployed
-note     #0 #1: the server stores nothing on disk: a restart loses every lock; the default pause prevents a second holder, except in a new process that is no leader or redlatch run: for such a process, use WithRestartGuard(8s) or longer
+note     #0 #1: the server stores nothing on disk: a restart loses every lock; the default pause prevents a second holder, except for some calls of a new process: for those, use WithRestartGuard(8s) or longer
 note     #1: the server's clock is 3.2s behind the clock of this machine: that does not affect when locks expire
 note     #0: the server's clock is 3.2s ahead of that of #1: after a loss of data, fencing tokens may go backwards; synchronize the clocks
 note     clients use joint(majority(#0),majority(#0,#1,cccc)), registered on #0, which might conflict with majority(#0,#1,#2): the check cannot recognize a server in that list if the server is down, new or recently emptied; make sure that those clients use the same servers, or follow the steps in https://github.com/redlatch/redlatch/blob/main/docs/redlock.md

@@ -86,11 +86,11 @@ func (f *finder) pauseCovers(n *nodeResult, l loss) (text string, covered bool) 
 	case l == failover:
 		return "the default pause holds back only some calls: " + advice, false
 	case l == lostTail:
-		return "the default pause does not apply after a start from the log: " + advice, false
+		return "the default pause does not cover a start from the log: " + advice, false
 	case l == eviction:
 		return advice, false
 	case s.guard().lifetime > s.Pause:
 		return f.style.Sprintf("the default pause of %v ends before such a lock does: %s", s.Pause, advice), false
 	}
-	return "the default pause prevents a second holder, except in a new process that is no leader or redlatch run: for such a process, " + advice, true
+	return "the default pause prevents a second holder, except for some calls of a new process: for those, " + advice, true
 }

@@ -100,7 +100,7 @@ func TestWarnsOfGapsOfDefaultPause(t *testing.T) {
 		{"a longer expiry", nil, 31 * s, 0, []string{"the default pause of 30s ends before such a lock does: use WithRestartGuard(31s)"}},
 		{"a minimum hold", nil, 8 * s, time.Minute, []string{"the default pause of 8s ends before such a lock does: use WithRestartGuard(1m0s)"}},
 		{"a lazy log", func(i *check.Inspection) { i.Persistence = check.Persistence{Log: "yes", Fsync: "everysec"} }, 8 * s, 0,
-			[]string{"the default pause does not apply after a start from the log: use WithRestartGuard(8s)"}},
+			[]string{"the default pause does not cover a start from the log: use WithRestartGuard(8s)"}},
 		{"replicas", func(i *check.Inspection) {
 			i.Replicas, i.MinReplicas = 2, &check.MinReplicas{ToWrite: 1, MaxLag: 3 * s}
 		}, 8 * s, 0,
