@@ -17,7 +17,7 @@ func TestEachScriptHasItsRole(t *testing.T) {
 		},
 		role.Releases: {"release", "handover", "pass", "retain", "depart+handover", "depart+release"},
 		role.Repeatable: {
-			"extend", "raise+extend", "counterttl+raise+extend", "stay", "check", "permit", "register",
+			"extend", "raise+extend", "counterttl+raise+extend", "stay", "check", "beat+stay", "beat+check", "permit", "register",
 			"inspect", "inspectlock", "inspectmemory", "record", "forcerelease", "read", "peek", "scan",
 		},
 	} {

@@ -69,17 +69,19 @@ func (l *Lease) Watch(ctx context.Context, keeper Keeper) {
 	if l.unwatched { // a hook or another goroutine has called Unlock
 		return
 	}
+	l.wards = make([]ward, 0, len(k.Nodes.All)) // the heartbeat points into this array
 	for _, n := range k.Nodes.All {
 		latest, mayTell := n.Restarts.Latest(time.Now())
 		if !mayTell {
 			continue
 		}
-		w := &ward{lease: l, node: n, ctx: ctx, keeper: keeper, request: l.topUpRequest(k.Expiry), server: cmp.Or(l.server, latest)}
+		l.wards = append(l.wards, ward{lease: l, node: n, ctx: ctx, keeper: keeper, request: l.topUpRequest(k.Expiry)})
+		w := &l.wards[len(l.wards)-1]
+		w.server = cmp.Or(l.server, latest)
 		if defends {
 			w.values, w.keepsValue = k.Values, k.CountsRestoredKeys()
 		}
 		w.entry.Ward = w
-		l.wards = append(l.wards, w)
 		n.Heartbeat.Add(&w.entry, w.server)
 	}
 }
@@ -90,17 +92,19 @@ func (l *Lease) defends() bool {
 	return l.server != "" && l.lock.Expiry <= restart.MaxPause && !l.lock.GeneratesValues()
 }
 
-// Unwatch ends the watch for good. A stand-in is no longer renewed.
-func (l *Lease) Unwatch() {
+// Unwatch ends the watch for good. It reports whether l has a stand-in, which is then no longer renewed.
+func (l *Lease) Unwatch() (hasStandIn bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.unwatch()
+	return l.standIn != nil
 }
 
 // unwatch implements Unwatch. The caller holds mu.
 func (l *Lease) unwatch() {
 	l.unwatched = true
-	for _, w := range l.wards {
+	for i := range l.wards {
+		w := &l.wards[i]
 		w.node.Heartbeat.Remove(&w.entry)
 		w.job.Stop()
 	}
@@ -112,8 +116,8 @@ func (l *Lease) doubt() {
 	l.mu.Lock()
 	wards := l.wards
 	l.mu.Unlock()
-	for _, w := range wards {
-		w.Doubt()
+	for i := range wards {
+		wards[i].Doubt()
 	}
 }
 

@@ -59,6 +59,7 @@ func TestReleaseLeavesTheQueueAfterDisorder(t *testing.T) {
 				link.ClearRequests()
 				if fault == "sent twice, and expired" {
 					time.Sleep(locktest.Expiry)
+					link.ClearRequests() // those of the heartbeat
 					w.Must(private.Of(m).Reacquire(w.Context(), redlatch.ErrLost))
 				}
 				w.Must(m.Unlock(w.Context()))

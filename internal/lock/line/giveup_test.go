@@ -55,7 +55,7 @@ func TestDefaultDelays(t *testing.T) {
 		}
 		// The client waits for a notification, so it asks only four times a second. These requests are needed because
 		// the holder may not use wait queues.
-		if got := len(w.TakeSent(0)); got < 32/2 || got > 32 {
+		if got := len(w.TakeSentBesideBeats(0)); got < 32/2 || got > 32 {
 			w.Errorf("got %d requests in %v, want 16 to 32", got, time.Since(start))
 		}
 	})

@@ -17,6 +17,7 @@ const spreadShare = 16
 // A serverPause is the time in which the servers that a call needs have no vote. The zero value is over.
 type serverPause struct {
 	period
+	cause       restart.Cause
 	certain     bool // see [lease.Lock.PauseOf]
 	countsTries bool // the call uses up its tries meanwhile, as it would in redsync
 }
@@ -35,7 +36,7 @@ func (c *call) recordPause(o *lease.Outcome) {
 	}
 	left := met.Rest()
 	spread := c.lock.Machine.N(min(left/spreadShare, tryEvery) + 1)
-	c.pause = serverPause{period: periodOf(left + spread), certain: certain, countsTries: !restarted && c.lock.CountsTries()}
+	c.pause = serverPause{period: periodOf(left + spread), cause: met.Cause, certain: certain, countsTries: !restarted && c.lock.CountsTries()}
 }
 
 // nextTry returns when a call asks again during the pause.
@@ -50,10 +51,10 @@ func (p serverPause) nextTry() time.Time {
 // moves to another queue of its process, where it stays after the pause.
 func (w *waiter) stepAside(ctx context.Context) {
 	w.leaveNodes(ctx)
-	if w.rules.Paused {
+	if w.rules.Paused == w.call.pause.cause {
 		return
 	}
 	w.leaveProcess()
-	w.rules.Paused = true
+	w.rules.Paused = w.call.pause.cause
 	w.membership.enter(ctx, "")
 }

@@ -54,6 +54,7 @@ func (e *Entry) Before(other *Entry) bool { return e.due.Before(other.due) }
 type Heartbeat struct {
 	mu     sync.Mutex
 	pulses map[string]*pulse // by server; guarded by mu
+	spare  *pulse            // an ended pulse that no beat uses, or nil; guarded by mu
 }
 
 // A pulse contains the wards of one master. It ends with its last Ward, so that no timer passes from one synctest bubble to the next.
@@ -61,6 +62,7 @@ type pulse struct {
 	server  string
 	entries heaps.Heap[*Entry] // guarded by the mu of the Heartbeat
 	timer   *time.Timer        // is not set during a beat
+	beat    func()             // for the timer
 }
 
 // Add makes h read the key of e on the master with the given [protocol.Answer.Server], instead of any earlier master.
@@ -84,9 +86,21 @@ func (h *Heartbeat) pulseOf(server string) *pulse {
 	if h.pulses == nil {
 		h.pulses = make(map[string]*pulse)
 	}
-	p := &pulse{server: server}
-	p.timer = time.AfterFunc(Beat, func() { h.beat(p) })
+	p := h.unusedPulse()
+	p.server = server
+	p.timer = time.AfterFunc(Beat, p.beat)
 	h.pulses[server] = p
+	return p
+}
+
+// unusedPulse returns a pulse without entries. A program with one short lock after the other needs one for each. The caller holds mu.
+func (h *Heartbeat) unusedPulse() *pulse {
+	if p := h.spare; p != nil {
+		h.spare = nil
+		return p
+	}
+	p := new(pulse)
+	p.beat = func() { h.beat(p) }
 	return p
 }
 
@@ -105,9 +119,12 @@ func (h *Heartbeat) remove(e *Entry) {
 	}
 	e.pulse = nil
 	p.entries.Remove(e)
-	if len(p.entries) == 0 {
-		p.timer.Stop()
-		delete(h.pulses, p.server)
+	if len(p.entries) > 0 {
+		return
+	}
+	delete(h.pulses, p.server)
+	if p.timer.Stop() {
+		h.spare = p
 	}
 }
 

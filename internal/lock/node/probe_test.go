@@ -322,7 +322,7 @@ func TestBusyServerIsProbedOnlyOnce(t *testing.T) {
 			w.Must(m.Extend(w.Context()))
 			time.Sleep(time.Second)
 			w.Must(m.Extend(w.Context()))
-			if sent := w.TakeSent(0); round > 0 && len(sent) != 2 {
+			if sent := w.TakeSentBesideBeats(0); round > 0 && len(sent) != 2 {
 				w.Errorf("round %d: the node received %v, want two extensions", round, sent)
 			}
 		}

@@ -96,7 +96,7 @@ func TestEventsOfDo(t *testing.T) {
 			for _, e := range recorder.Take() {
 				kinds[e.Kind] = e
 			}
-			held := locktest.Expiry / 3
+			held := w.NoticesLossAfter()
 			if lost == locktest.ErrDown { // the lock was held until it expired
 				held = locktest.Validity
 			}

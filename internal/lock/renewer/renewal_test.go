@@ -28,7 +28,7 @@ func TestRenewalAtEachThirdOfTheExpiry(t *testing.T) {
 		start := time.Now()
 		w.Must(w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {
 			m := redlatch.FromContext(ctx)
-			w.TakeSent(0)
+			w.TakeSentBesideBeats(0)
 			for i := range 10 {
 				due := start.Add(time.Duration(i) * (locktest.Expiry / 3))
 				if got := m.Until(); !got.Equal(due.Add(locktest.Validity)) {
@@ -36,11 +36,11 @@ func TestRenewalAtEachThirdOfTheExpiry(t *testing.T) {
 				}
 				next := due.Add(locktest.Expiry / 3)
 				time.Sleep(time.Until(next) - 1)
-				if sent := w.TakeSent(0); len(sent) != 0 {
+				if sent := w.TakeSentBesideBeats(0); len(sent) != 0 {
 					t.Errorf("the node received %v, want nothing", sent)
 				}
 				time.Sleep(time.Nanosecond)
-				if sent := w.TakeSent(0); !slices.Equal(sent, []protocol.Op{protocol.Extend}) {
+				if sent := w.TakeSentBesideBeats(0); !slices.Equal(sent, []protocol.Op{protocol.Extend}) {
 					t.Errorf("the node received %v, want one extend", sent)
 				}
 				time.Sleep(2 * delay)
@@ -56,9 +56,9 @@ func TestRenewalAtEachThirdOfTheExpiry(t *testing.T) {
 func TestRenewalOfAShortLock(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Must(w.Locker.Do(context.Background(), locktest.Name, func(context.Context) error {
-			w.TakeSent(0)
+			w.TakeSentBesideBeats(0)
 			time.Sleep(time.Second - 1)
-			if got := len(w.TakeSent(0)); got != 19 {
+			if got := len(w.TakeSentBesideBeats(0)); got != 19 {
 				t.Errorf("got %d renewals in a second, want one every 50 ms", got)
 			}
 			return nil
@@ -72,12 +72,12 @@ func TestExtendPostponesTheRenewal(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.Must(w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {
 			m := redlatch.FromContext(ctx)
-			w.TakeSent(0)
+			w.TakeSentBesideBeats(0)
 			for range 100 {
 				time.Sleep(locktest.Expiry/3 - time.Second)
 				w.Must(m.Extend(w.Context()))
 			}
-			if sent := w.TakeSent(0); len(sent) != 100 {
+			if sent := w.TakeSentBesideBeats(0); len(sent) != 100 {
 				t.Errorf("the node received %d requests, want 100", len(sent))
 			}
 			locktest.Apply(m, redlatch.WithExpiry(time.Second))
@@ -120,7 +120,7 @@ func TestRenewalCarriesTheFencingToken(t *testing.T) {
 			}
 			time.Sleep(locktest.Expiry)
 			for i, faulty := range w.Faulty {
-				requests := faulty.Requests()
+				requests := slices.DeleteFunc(faulty.Requests(), locktest.IsBeat)
 				if len(requests) == 0 {
 					w.Errorf("node %d received no renewal", i)
 				}
@@ -393,7 +393,7 @@ func TestRenewalsOfHundredsOfLocks(t *testing.T) {
 					w.WantGoroutines(before + 4*locks + 5)
 				}
 				time.Sleep(time.Second)
-				if got := len(w.TakeSent(0)); got != 3*locks {
+				if got := len(w.TakeSentBesideBeats(0)); got != 3*locks {
 					t.Errorf("got %d commands, want %d", got, 3*locks)
 				}
 				w.Faulty[0].Hang()

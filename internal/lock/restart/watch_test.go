@@ -79,15 +79,22 @@ func TestWhoPausesForHowLong(t *testing.T) {
 		},
 		{name: "a promoted replica", looks: []look{first, {at: 1, server: "b", origin: protocol.Origin{Run: "B", Age: day, Predecessor: "a"}}}, patient: 9 * s},
 		{name: "a young promoted replica", looks: []look{first, {at: 1, server: "b", origin: protocol.Origin{Run: "B", Predecessor: "a", Fed: true}}}, patient: 9 * s},
-		{
-			name:   "a young replica of an unknown master",
-			looks:  []look{first, {at: 1, server: "c", origin: protocol.Origin{Run: "C", Predecessor: "b", Fed: true}}},
-			single: expiry, patient: expiry,
-		},
+		{name: "a promoted first replica", looks: []look{first, {at: 1, server: "c", origin: protocol.Origin{Run: "C", Predecessor: "b", Fed: true}}}, patient: 9 * s},
 		{name: "a promoted replica after an idle time", looks: []look{first, {at: 9, server: "b", origin: protocol.Origin{Run: "B", Age: day, Predecessor: "a"}}}},
 		{name: "a master that is promoted again", looks: []look{first, {at: 1, server: "c", origin: protocol.Origin{Run: "A", Age: day, Predecessor: "b"}}}, patient: 9 * s},
-		{name: "a new replacement", looks: []look{first, again(60), {at: 61, server: "b", origin: protocol.Origin{Run: "B", Age: 3 * s}}}, patient: 9 * s},
-		{name: "an old replacement", looks: []look{first, {at: 1, server: "b", origin: protocol.Origin{Run: "B", Age: day}, name: "x"}}, patient: 9 * s},
+		{name: "a new replacement", looks: []look{first, again(60), {at: 61, server: "b", origin: protocol.Origin{Run: "B", Age: 3 * s}}}, single: expiry, patient: expiry},
+		{name: "an old replacement", looks: []look{first, {at: 29, server: "b", origin: protocol.Origin{Run: "B", Age: day}, name: "x"}}, single: expiry, patient: expiry},
+		{name: "an old replacement after an idle time", looks: []look{first, {at: 30, server: "b", origin: protocol.Origin{Run: "B", Age: day}, name: "x"}}},
+		{
+			name:   "a replacement from a snapshot",
+			looks:  []look{first, again(60), {at: 61, server: "b", origin: protocol.Origin{Run: "B", Age: 3 * s, Predecessor: "a", Unfed: true}}},
+			single: expiry, patient: expiry,
+		},
+		{
+			name:   "a replacement with a copy of the append-only file",
+			looks:  []look{first, again(60), {at: 61, server: "b", origin: protocol.Origin{Run: "B", Age: 3 * s, Loaded: true}}},
+			single: expiry, patient: expiry,
+		},
 		{name: "another shard behind a proxy", looks: []look{first, {at: 1, server: "b", origin: protocol.Origin{Run: "B", Age: day}}}},
 		{
 			name: "a restart of one shard behind a proxy",
@@ -127,6 +134,40 @@ func TestWhoPausesForHowLong(t *testing.T) {
 			}
 			if got := w.Young(seen.At); got != test.young {
 				t.Errorf("%s: Young is %v, want %v", test.name, got, test.young)
+			}
+		}
+	}
+}
+
+func TestWhoMakesTheShortPause(t *testing.T) {
+	const s = time.Second
+	first := look{server: "a", origin: protocol.Origin{Run: "A", Age: day}, name: "x"}
+	for _, test := range []struct {
+		name  string
+		looks []look
+		want  time.Duration
+	}{
+		{"an old first server", []look{first}, 0},
+		{"a young first server", []look{{server: "a", origin: protocol.Origin{Run: "A", Age: s / 2}}}, 3 * s / 2},
+		{"a first replica", []look{first, {at: 1, server: "b", origin: protocol.Origin{Run: "A", Age: day}}}, 0},
+		{"a promoted replica", []look{first, {at: 1, server: "b", origin: protocol.Origin{Run: "B", Age: day, Predecessor: "a"}}}, 2 * s},
+		{"a restart with its data", []look{first, {at: 1, server: "b", origin: protocol.Origin{Run: "B", Loaded: true}}}, 2 * s},
+		{"an old replacement after an idle time", []look{first, {at: 60, server: "b", origin: protocol.Origin{Run: "B", Age: day}, name: "x"}}, 2 * s},
+		{"another shard behind a proxy", []look{first, {at: 1, server: "b", origin: protocol.Origin{Run: "B", Age: day}}}, 0},
+	} {
+		for _, call := range []struct {
+			alone    bool
+			patience time.Duration
+			want     time.Duration
+		}{{true, 4 * s, test.want}, {true, 2 * test.want, test.want}, {true, 2*test.want - 1, 0}, {false, 4 * s, 0}} {
+			var w Watch
+			var pause *Pause
+			for _, l := range test.looks {
+				seen := l.sighting()
+				pause = w.Judge(seen, Call{Pause: expiry, Alone: call.alone, PatientUntil: seen.At.Add(call.patience)})
+			}
+			if got := pauseLeft(pause); got != call.want {
+				t.Errorf("%s, with %+v: got a pause of %v", test.name, call, got)
 			}
 		}
 	}

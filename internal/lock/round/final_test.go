@@ -17,7 +17,7 @@ func TestConfirmedReleaseIsRepeatedOnlyWithTheGuard(t *testing.T) {
 		for name, run := range locktest.Drivers {
 			run(t, 1, func(w *locktest.World) {
 				time.Sleep(guard)
-				first := w.Lock()
+				first := w.Lock(locktest.NoPause) // no heartbeat meets the broken connection
 				g := w.StartLock(w.NewMutex(redlatch.WithRestartGuard(guard)))
 				time.Sleep(time.Second)
 				w.Faulty[0].Break(1)

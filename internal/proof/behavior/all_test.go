@@ -216,7 +216,7 @@ func TestOneLossCancelsAll(t *testing.T) {
 			held, err := w.Locker.HoldAll(w.Context(), abc, redlatch.WithMinHold(time.Hour))
 			w.Must(err)
 			deleteKey(w, name)
-			w.WantDuration(locktest.Expiry/3, func() { <-held.Context().Done() })
+			w.WantWithin(min(3*w.NoticesLossAfter(), locktest.Expiry/3), func() { <-held.Context().Done() })
 			w.WantEnded(held.Context(), redlatch.ErrLost)
 			w.WantErr(held.Release(), redlatch.ErrLost)
 			wantEmpty(w)

@@ -165,9 +165,9 @@ func TestDoLosesTheLock(t *testing.T) {
 					var m *redlatch.Mutex
 					err := w.Locker.Do(w.Context(), locktest.Name, func(ctx context.Context) error {
 						m = redlatch.FromContext(ctx)
-						w.LoseData(w.Nodes[:len(w.Nodes)/2+1])
+						w.Evict(w.All()[:len(w.Nodes)/2+1]...)
 						test.lose(w)
-						w.WantDuration(locktest.Expiry/3, func() { <-ctx.Done() })
+						w.WantDuration(w.NoticesLossAfter(), func() { <-ctx.Done() })
 						w.WantEnded(ctx, redlatch.ErrLost, redlatch.ErrLost, test.reason)
 						w.WantErr(m.Extend(w.Context()), redlatch.ErrNotHeld)
 						return of
@@ -383,7 +383,7 @@ func TestDoLosesTheLockToItsOwnMutex(t *testing.T) {
 		var m *redlatch.Mutex
 		err := w.Locker.Do(w.Context(), locktest.Name, func(ctx context.Context) error {
 			m = redlatch.FromContext(ctx)
-			w.LoseData(w.Nodes)
+			w.Evict(w.All()...)
 			w.Must(m.Lock(w.Context()))
 			w.WantDuration(0, func() { <-ctx.Done() })
 			w.WantEnded(ctx, redlatch.ErrLost)

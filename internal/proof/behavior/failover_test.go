@@ -24,7 +24,7 @@ type replicated struct {
 }
 
 func (n *replicated) Ask(ctx context.Context, req protocol.Request) (a protocol.Answer, err error) {
-	if req.Look == "" {
+	if req.Look == "" && !req.Identifies {
 		return n.Node.Ask(ctx, req)
 	}
 	server, origin := "master", protocol.Origin{Run: "master", Age: time.Hour, Cluster: n.only != ""}
@@ -34,7 +34,7 @@ func (n *replicated) Ask(ctx context.Context, req protocol.Request) (a protocol.
 	case n.promoted.Load():
 		server, origin.Run, origin.Predecessor = "replica", "replica", "master"
 	}
-	if req.Lists(server) || req.Look == protocol.AnyServer {
+	if req.Identifies || req.Lists(server) || req.Look == protocol.AnyServer {
 		req.Look = ""
 		a, err = n.Node.Ask(ctx, req)
 	}
@@ -56,7 +56,19 @@ func runReplicated(t *testing.T, only string, f func(w *locktest.World, failOver
 
 func TestWhoOutwaitsAFailover(t *testing.T) {
 	for kind, options := range lockKinds {
-		for limit, want := range map[time.Duration]time.Duration{0: 0, 2*failoverPause - time.Millisecond: 0, 2 * failoverPause: failoverPause} {
+		for limit, want := range map[time.Duration]time.Duration{
+			0:                                        0,
+			2*locktest.ShortPause - time.Millisecond: 0,
+			2 * locktest.ShortPause:                  locktest.ShortPause,
+			10 * time.Second:                         locktest.ShortPause,
+			2 * failoverPause:                        failoverPause,
+		} {
+			switch kind { // their tries limit their time
+			case "drop-in", "generated value":
+				want = min(want, locktest.ShortPause)
+			case "two tries":
+				want = 0
+			}
 			t.Run(kind+"/"+limit.String(), func(t *testing.T) {
 				runReplicated(t, "", func(w *locktest.World, failOver func()) {
 					failOver()
@@ -78,13 +90,44 @@ func TestWhoOutwaitsAFailover(t *testing.T) {
 	}
 }
 
+func TestDropInHasTheTimeOfItsTriesInAFailover(t *testing.T) {
+	for tries, want := range map[int]time.Duration{4: 0, 5: locktest.ShortPause, 19: failoverPause} {
+		runReplicated(t, "", func(w *locktest.World, failOver func()) {
+			failOver()
+			wantPause(w, want, func() { w.Lock(locktest.WithTries(tries), locktest.WithRetryDelay(time.Second)) })
+		})
+	}
+}
+
+// A cron job that gives up within its tick must not run at the end of the pause instead.
+func TestDropInEndsWithItsTriesAfterAFailover(t *testing.T) {
+	runReplicated(t, "", func(w *locktest.World, failOver func()) {
+		w.Take(0)
+		failOver()
+		m := w.NewMutex(locktest.WithTries(6), locktest.WithRetryDelay(time.Second))
+		wantPause(w, 5*time.Second, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrTaken) })
+	})
+}
+
+func TestIdleClientMakesOnlyTheShortPause(t *testing.T) {
+	runReplicated(t, "", func(w *locktest.World, failOver func()) {
+		time.Sleep(time.Minute)
+		failOver()
+		time.Sleep(time.Minute) // the client cannot tell since when its address leads to the new master
+		wantPause(w, locktest.ShortPause, func() { w.Lock() })
+	})
+}
+
 func TestImpatientCallsPassThePausedOnes(t *testing.T) {
 	for kind, options := range lockKinds {
+		if kind == "two tries" { // these calls do not pause
+			continue
+		}
 		t.Run(kind, func(t *testing.T) {
 			runReplicated(t, "", func(w *locktest.World, failOver func()) {
 				locker := w.Locker.With(options...)
 				holder := w.Lock()
-				if kind == "permit" || kind == "two tries" { // these calls would not keep waiting for the holder
+				if kind == "permit" { // these calls would not keep waiting for the holder
 					failOver()
 				}
 				var patient sync.WaitGroup
@@ -95,7 +138,7 @@ func TestImpatientCallsPassThePausedOnes(t *testing.T) {
 				failOver()
 				w.Must(holder.Unlock(w.Context()))
 
-				if kind == "polling" || kind == "two tries" || kind == "generated value" { // their delays would decide the result
+				if kind == "polling" || kind == "generated value" { // their delays would decide the result
 					locker = w.Locker
 				}
 				var impatient sync.WaitGroup

@@ -177,7 +177,7 @@ func TestLeaderStandsAgainAfterARestart(t *testing.T) {
 				case terms > 1:
 				case rival:
 					dropKeys(w)
-					w.Lock()
+					w.Must(w.NewProcess().NewMutex(locktest.Name, locktest.Unrenewed, locktest.NoPause).Lock(w.Context()))
 				case len(w.Nodes) == 3: // another key on a minority raises no doubt
 					synctest.Wait()
 					w.Nodes[0].Clear()

@@ -13,11 +13,18 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// These tests play a goroutine that holds a lock of the drop-in, and meets a pause when it asks for a second one.
+// These tests play a client that holds a lock of the drop-in, and meets a pause when it asks for a second one.
 
 const longestRetryDelay = 250 * time.Millisecond
 
-var dropInKinds = []string{"drop-in", "two tries", "generated value"}
+// manyTries has the time for the whole pause after a failover.
+var manyTries = locktest.WithTries(1000)
+
+var dropInKinds = map[string][]redlatch.Option{
+	"drop-in":         lockKinds["drop-in"],
+	"generated value": lockKinds["generated value"],
+	"many tries":      {manyTries},
+}
 
 // lockOuter acquires a lock of the drop-in that has another name than the one of the World.
 func lockOuter(w *locktest.World, locker *redlatch.Locker, options ...redlatch.Option) *redlatch.Mutex {
@@ -34,22 +41,35 @@ func wantValid(w *locktest.World, outer *redlatch.Mutex) {
 	}
 }
 
-func TestNestedCallGoesOnAfterAFailover(t *testing.T) {
-	for _, kind := range dropInKinds {
+func TestNestedCallMakesOnlyTheShortPauseAfterAFailover(t *testing.T) {
+	for _, options := range dropInKinds {
 		for _, extensions := range []int{0, 3} {
 			runReplicated(t, "", func(w *locktest.World, failOver func()) {
-				outer := lockOuter(w, w.Locker)
+				var outer *redlatch.Mutex
+				var parent sync.WaitGroup
+				parent.Go(func() { outer = lockOuter(w, w.Locker) })
+				parent.Wait()
 				for range extensions {
 					time.Sleep(5 * time.Second)
 					w.Must(outer.Extend(w.Context()))
-					w.Must(w.Lock().Unlock(w.Context())) // an idle client would not pause in any case
+					w.Must(w.Lock().Unlock(w.Context())) // an idle client would make the short pause in any case
 				}
 				failOver()
-				w.WantDuration(0, func() { w.Must(w.Lock(lockKinds[kind]...).Unlock(w.Context())) })
+				wantPause(w, locktest.ShortPause, func() { w.Must(w.Lock(options...).Unlock(w.Context())) })
 				w.Must(outer.Unlock(w.Context()))
 			})
 		}
 	}
+}
+
+func TestShortPauseDoesNotOutlastAnOuterLock(t *testing.T) {
+	runReplicated(t, "", func(w *locktest.World, failOver func()) {
+		outer := lockOuter(w, w.Locker)
+		time.Sleep(6 * time.Second)
+		failOver()
+		w.WantDuration(0, func() { w.Lock(locktest.DropIn) })
+		w.Must(outer.Unlock(w.Context()))
+	})
 }
 
 func TestNestedCallForATakenLockEndsWithItsTries(t *testing.T) {
@@ -78,23 +98,24 @@ func TestNestedCallDoesNotWaitForAHungServerAfterAFailover(t *testing.T) {
 }
 
 // restartUnderOuterLock acquires an outer lock through another Locker, and then restarts the given nodes.
-func restartUnderOuterLock(w *locktest.World, nodes []*memory.Node) {
+func restartUnderOuterLock(w *locktest.World, nodes []*memory.Node) (outer *redlatch.Mutex) {
 	time.Sleep(200 * time.Millisecond) // outside the gaps of the drop-in
-	lockOuter(w, redlatch.New(w.Pools(w.All()...)...))
+	outer = lockOuter(w, redlatch.New(w.Pools(w.All()...)...))
 	w.LoseData(nodes)
+	return outer
 }
 
-func TestNestedCallFailsAfterOneDelayInARestart(t *testing.T) {
-	for _, kind := range dropInKinds {
+func TestNestedCallFailsBeforeTheOuterLockExpiresInARestart(t *testing.T) {
+	for kind, options := range dropInKinds {
 		for _, work := range []time.Duration{0, 5 * time.Second} {
 			t.Run(kind+"/"+work.String(), func(t *testing.T) {
 				locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-					restartUnderOuterLock(w, w.Nodes)
+					outer := restartUnderOuterLock(w, w.Nodes)
 					time.Sleep(work)
 					start := time.Now()
-					w.WantErr(w.NewMutex(lockKinds[kind]...).Lock(w.Context()), redlatch.ErrNoQuorum, pool.ErrQuarantined)
-					if took := time.Since(start); took == 0 || took > longestRetryDelay {
-						w.Errorf("the call took %v, want one retry delay", took)
+					w.WantErr(w.NewMutex(options...).Lock(w.Context()), redlatch.ErrNoQuorum, pool.ErrQuarantined)
+					if took, left := time.Since(start), time.Until(outer.Until()); took < time.Second || left < longestRetryDelay {
+						w.Errorf("the call took %v, and the outer lock has %v left; want several tries, and time for the work", took, left)
 					}
 					w.WantNoKeys()
 				})
@@ -134,20 +155,20 @@ func TestNestedCallOutwaitsABriefOutageBesideARestartedServer(t *testing.T) {
 	})
 }
 
-func TestCallsBehindANestedOneKeepTheirTries(t *testing.T) {
+func TestCallsKeepTheirTriesOnceTheOuterLockIsReleased(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		restartUnderOuterLock(w, w.Nodes)
-		var others sync.WaitGroup
+		outer := restartUnderOuterLock(w, w.Nodes)
+		var calls sync.WaitGroup
 		for range 7 {
-			others.Go(func() {
-				time.Sleep(time.Millisecond)
+			calls.Go(func() {
 				m := w.Lock(locktest.DropIn)
-				time.Sleep(300 * time.Millisecond)
+				time.Sleep(100 * time.Millisecond)
 				w.Must(m.Unlock(w.Context()))
 			})
 		}
-		w.WantErr(w.NewMutex(locktest.DropIn).Lock(w.Context()), redlatch.ErrNoQuorum)
-		others.Wait()
+		time.Sleep(300 * time.Millisecond)
+		w.WantErr(outer.Unlock(w.Context()), redlatch.ErrLost)
+		calls.Wait()
 	})
 }
 
@@ -160,22 +181,11 @@ func TestOtherLocksDoNotShortenThePause(t *testing.T) {
 			other.Go(func() { w.Must(outer.Unlock(w.Context())) })
 			other.Wait()
 		},
-		"extended by another goroutine": func(w *locktest.World) {
-			outer := lockOuter(w, w.Locker)
-			var other sync.WaitGroup
-			other.Go(func() { w.Must(outer.Extend(w.Context())) })
-			other.Wait()
-		},
-		"held by another goroutine": func(w *locktest.World) {
-			var other sync.WaitGroup
-			other.Go(func() { lockOuter(w, w.Locker) })
-			other.Wait()
-		},
 		"expired": func(w *locktest.World) {
 			lockOuter(w, w.Locker)
 			time.Sleep(locktest.Expiry)
 		},
-		"long expiry": func(w *locktest.World) { lockOuter(w, w.Locker, redlatch.WithExpiry(20*time.Second)) },
+		"native": func(w *locktest.World) { w.Must(w.Locker.NewMutex("outer").Lock(w.Context())) },
 		"expiry too long to track": func(w *locktest.World) {
 			lockOuter(w, w.Locker, redlatch.WithExpiry(time.Hour), redlatch.WithDriftFactor(0))
 			time.Sleep(time.Hour - time.Second)
@@ -184,6 +194,7 @@ func TestOtherLocksDoNotShortenThePause(t *testing.T) {
 		"same name": func(w *locktest.World) {
 			w.Lock(locktest.DropIn)
 			w.Evict(0)
+			time.Sleep(2 * locktest.Beat) // the holder would take a later loss for that of the failover
 		},
 	}
 	for name, lockOther := range others {
@@ -191,7 +202,7 @@ func TestOtherLocksDoNotShortenThePause(t *testing.T) {
 			runReplicated(t, "", func(w *locktest.World, failOver func()) {
 				lockOther(w)
 				failOver()
-				wantPause(w, failoverPause, func() { w.Lock(locktest.DropIn) })
+				wantPause(w, failoverPause, func() { w.Lock(manyTries) })
 			})
 		})
 	}

@@ -160,7 +160,7 @@ func TestRenewalsLeaveTheProgramItsShareOfAPeak(t *testing.T) {
 		locks int
 		want  time.Duration
 	}{
-		{"no lock is in danger", 30, 120 * time.Millisecond},
+		{"no lock is in danger", 30, 140 * time.Millisecond}, // behind one renewal and one beat,
 		{"renewals are urgent", 250, 260 * time.Millisecond},
 	} {
 		t.Run(test.name, func(t *testing.T) {

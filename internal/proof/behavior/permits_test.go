@@ -328,7 +328,7 @@ func TestUnresponsiveWaitersForPermits(t *testing.T) {
 
 func TestWaitersForPermitsSurviveLostQueueAndNotifications(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		held := holdPermits(w, w.NewProcess().Locker, 3)
+		held := holdPermits(w, w.NewProcess().With(locktest.NoPause), 3) // these holders set no stand-in
 		waiters := w.QueueGoroutines(w.Locker, 3, redlatch.WithPermits(3))
 		time.Sleep(10 * time.Millisecond)
 		w.Faulty[0].DropNotifications(true)

@@ -5,15 +5,16 @@ import (
 	"context"
 	"log/slog"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/memory"
 )
 
 // lockKinds contains the options of each kind of lock.
@@ -282,7 +283,8 @@ func TestNewLeaderBeginsAfterTheOldOneHasStopped(t *testing.T) {
 		})
 		time.Sleep(time.Minute + time.Millisecond)
 		w.LoseData(w.Nodes)
-		w.WantDuration(time.Second, func() {
+		want := map[int]time.Duration{1: locktest.ShortPause, 3: time.Second}[len(w.Nodes)]
+		wantPause(w, want, func() {
 			w.Must(w.NewProcess().Lead(ctx, locktest.Name, func(context.Context) error {
 				if leading.Load() {
 					w.Error("two processes lead")
@@ -294,48 +296,69 @@ func TestNewLeaderBeginsAfterTheOldOneHasStopped(t *testing.T) {
 	})
 }
 
-func TestOnlyALeaderWaitsOnAYoungNode(t *testing.T) {
-	locktest.Run(t, 1, func(w *locktest.World) {
-		w.WantDuration(0, func() {
-			w.Must(w.Locker.Lead(w.Context(), locktest.Name, noWork)) // a new memory.Node cannot have lost locks
-			w.LoseData(w.Nodes)
-			w.Must(w.NewProcess().Do(w.Context(), locktest.Name, noWork))
-			w.Must(w.NewProcess().Lead(w.Context(), locktest.Name, noWork, locktest.NoPause))
-		})
-	})
-}
-
-func TestHowOftenALeaderRenews(t *testing.T) {
+func TestWhoWaitsOnAYoungNode(t *testing.T) {
+	type call func(l *redlatch.Locker, ctx context.Context, name string, work func(context.Context) error, options ...redlatch.Option) error
+	do, lead, byDefault := (*redlatch.Locker).Do, (*redlatch.Locker).Lead, redlatch.WithPrefix("")
 	for _, test := range []struct {
 		name   string
+		nodes  int
+		call   call
 		option redlatch.Option
-		tells  bool
-		want   int
+		want   time.Duration
 	}{
-		{"by default", redlatch.WithPrefix(""), true, 32},
-		{"with polling", redlatch.WithPolling(time.Second), true, 3},
-		{"without protection", locktest.NoPause, true, 3},
-		{"on a server that tells nothing", redlatch.WithPrefix(""), false, 3},
+		{"Do", 1, do, byDefault, locktest.ShortPause},
+		{"Do with a short limit", 1, do, redlatch.WithMaxWait(3 * time.Second), 0},
+		{"Do without a wait", 1, do, redlatch.WithNoWait(), 0},
+		{"Do without protection", 1, do, locktest.NoPause, 0},
+		{"Do on three nodes", 3, do, byDefault, 0},
+		{"Lead", 1, lead, byDefault, locktest.ShortPause},
+		{"Lead without a wait", 1, lead, redlatch.WithNoWait(), time.Second},
+		{"Lead without protection", 1, lead, locktest.NoPause, 0},
+		{"Lead on three nodes", 3, lead, byDefault, time.Second},
 	} {
-		locktest.Run(t, 1, func(w *locktest.World) {
-			var renewals atomic.Int32
-			locker := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
-				if req.Op == protocol.Extend {
-					renewals.Add(1)
-				}
-				if !test.tells {
-					req.Look = ""
-				}
-				return w.Nodes[0].Ask(ctx, req)
-			}))
-			w.Must(locker.Lead(w.Context(), locktest.Name, func(context.Context) error {
-				time.Sleep(locktest.Expiry + time.Millisecond)
-				return nil
-			}, test.option))
-			synctest.Wait()
-			if got := int(renewals.Load()); got != test.want {
-				w.Errorf("%s: got %d renewals in one expiry, want %d", test.name, got, test.want)
-			}
+		t.Run(test.name, func(t *testing.T) {
+			locktest.Run(t, test.nodes, func(w *locktest.World) {
+				run := func() { w.Must(test.call(w.NewProcess().Locker, w.Context(), locktest.Name, noWork, test.option)) }
+				wantPause(w, 0, run) // a new memory.Node cannot have lost locks
+				w.LoseData(w.Nodes)
+				wantPause(w, test.want, run)
+			})
 		})
 	}
+}
+
+// The first try of a client sets its key on any server. That key must not keep the holder from its stand-in.
+func TestPausedCallLeavesNoKeyOnAYoungNode(t *testing.T) {
+	for kind, options := range lockKinds {
+		if kind == "two tries" { // these calls do not pause
+			continue
+		}
+		locktest.Run(t, 1, func(w *locktest.World) {
+			time.Sleep(200 * time.Millisecond) // outside the gaps of the drop-in
+			w.LoseData(w.Nodes)
+			var call sync.WaitGroup
+			call.Go(func() { w.Must(locktest.Do(w.Context(), w.Locker, locktest.Name, noWork, options...)) })
+			time.Sleep(time.Millisecond)
+			w.WantNoKeys()
+			call.Wait()
+		})
+	}
+}
+
+func TestReplacementPausesEvenASingleTry(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		var current atomic.Pointer[memory.Node]
+		current.Store(w.Nodes[0])
+		locker := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+			return current.Load().Ask(ctx, req)
+		}))
+		try := func() error { return locker.Do(w.Context(), locktest.Name, noWork, redlatch.WithNoWait()) }
+		w.Must(try())
+		current.Store(memory.New()) // it has been running for long
+		w.WantErr(try(), pool.ErrQuarantined)
+		time.Sleep(locktest.Expiry - time.Millisecond)
+		w.WantErr(try(), pool.ErrQuarantined)
+		time.Sleep(time.Millisecond)
+		w.Must(try())
+	})
 }

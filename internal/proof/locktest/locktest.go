@@ -7,6 +7,7 @@ package locktest
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,6 +29,8 @@ const (
 	NodeTimeout = 400 * time.Millisecond // the default node timeout for this expiry
 	Patience    = 3 * time.Second        // how long a call waits for a node that it needs
 	Cleanup     = 20 * time.Millisecond  // how long a failed call waits for the cleanup on a nearby node
+	Beat        = 250 * time.Millisecond // the time between two requests of the heartbeat
+	ShortPause  = 2 * time.Second
 	Validity    = Expiry - Expiry/100 - 2*time.Millisecond
 )
 
@@ -185,13 +188,26 @@ func (w *World) LoseData(nodes []*memory.Node) {
 
 // TakeSent returns the operations that the Locker has sent to node i, and clears the requests that w.Faulty[i] has
 // recorded. The next call thus returns only later operations.
-func (w *World) TakeSent(i int) []protocol.Op {
+func (w *World) TakeSent(i int) []protocol.Op { return opsOf(w.takeRequests(i)) }
+
+// TakeSentBesideBeats is like [World.TakeSent], but leaves out the requests of the heartbeat.
+func (w *World) TakeSentBesideBeats(i int) []protocol.Op {
+	return opsOf(slices.DeleteFunc(w.takeRequests(i), IsBeat))
+}
+
+// IsBeat reports whether req comes from the heartbeat.
+func IsBeat(req protocol.Request) bool { return req.Identifies }
+
+func (w *World) takeRequests(i int) []protocol.Request {
 	synctest.Wait()
-	var ops []protocol.Op
-	for _, req := range w.Faulty[i].Requests() {
+	defer w.Faulty[i].ClearRequests()
+	return w.Faulty[i].Requests()
+}
+
+func opsOf(requests []protocol.Request) (ops []protocol.Op) {
+	for _, req := range requests {
 		ops = append(ops, req.Op)
 	}
-	w.Faulty[i].ClearRequests()
 	return ops
 }
 

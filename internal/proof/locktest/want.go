@@ -109,3 +109,12 @@ func (w *World) WantHeld(ctx context.Context) {
 	}
 	w.WantErr(w.NewProcess().NewMutex(Name).TryLock(w.Context()), redlatch.ErrTaken)
 }
+
+// NoticesLossAfter returns when a renewed lock that has just been acquired finds its keys gone. On a single node, the heartbeat
+// finds that before the first renewal.
+func (w *World) NoticesLossAfter() time.Duration {
+	if len(w.Nodes) == 1 {
+		return Beat
+	}
+	return Expiry / 3
+}

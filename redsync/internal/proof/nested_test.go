@@ -1,7 +1,9 @@
 package proof_test
 
 import (
+	"context"
 	"errors"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -32,14 +34,37 @@ func TestNestedLockFailsBeforeTheOuterLockExpires(t *testing.T) {
 	})
 }
 
-func TestLockOfAnotherGoroutineIsNoOuterLock(t *testing.T) {
+func TestLockOfAParentGoroutineIsAnOuterLock(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
-		var other sync.WaitGroup
-		other.Go(func() { w.lockOuter() })
-		other.Wait()
+		outer := w.lockOuter()
 		w.nodes[0].Clear()
-		if err := w.rs.NewMutex(name).Lock(); err != nil {
-			w.Errorf("got %v, want the lock after the pause", err)
+		var child sync.WaitGroup
+		child.Go(func() {
+			if err := w.rs.NewMutex(name, redsync.WithTries(1000)).Lock(); !errors.Is(err, pool.ErrQuarantined) {
+				w.Errorf("got %v, want the pause of the server", err)
+			}
+		})
+		child.Wait()
+		if left := time.Until(outer.Until()); left <= 0 {
+			w.Errorf("the outer lock has %v left", left)
+		}
+	})
+}
+
+func TestEndOfTheContextNamesThePause(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		if _, err := w.lockOuter().Unlock(); err != nil {
+			w.Fatal(err)
+		}
+		w.nodes[0].Clear()
+		ctx, cancel := context.WithTimeout(w.Context(), time.Second)
+		defer cancel()
+		err := w.rs.NewMutex(name).LockContext(ctx)
+		if err != redsync.ErrFailed || !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, pool.ErrQuarantined) {
+			w.Fatalf("got %v, want ErrFailed with the end of the context and the pause", err)
+		}
+		if !strings.Contains(err.Error(), "pause") {
+			w.Errorf("got %q, want the pause", err)
 		}
 	})
 }

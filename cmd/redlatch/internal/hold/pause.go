@@ -23,7 +23,7 @@ type pause struct {
 // A cause contains the words for one kind of pause.
 type cause struct {
 	name   string // for the status line
-	format string // of the report; takes the names of the servers, the remaining time, and "has" or "have"
+	format string // of the report; takes the names of the servers, the remaining time, and "has" or "have"; empty for no report
 }
 
 var byGuard = cause{"the restart guard", "the restart guard of %[1]s allows no new lock for another %[2]s"}
@@ -32,7 +32,7 @@ var byGuard = cause{"the restart guard", "the restart guard of %[1]s allows no n
 var byDefault = map[restart.Cause]cause{
 	restart.Restart:   {"the pause after a restart", "%[1]s %[3]s restarted and may have lost locks, so new locks pause for another %[2]s"},
 	restart.Failover:  {"the pause after a failover", "%[1]s %[3]s replaced another master and may have lost locks, so this run pauses for another %[2]s"},
-	restart.NewMaster: {"the pause on a new master", "%[1]s %[3]s just started or become the master, so this run pauses for another %[2]s"},
+	restart.NewMaster: {name: "the pause on a new master"}, // cron would mail a report, as after each boot
 }
 
 // pauseOf returns the pause of a server whose failure matches [pool.ErrQuarantined].
@@ -78,11 +78,11 @@ func (w *waiter) reportPause() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	left := w.pauseLeft()
-	if w.ended || w.pauseReported || left == 0 {
+	cause := w.longestPause().cause
+	if w.ended || w.pauseReported || left == 0 || cause.format == "" {
 		return
 	}
 	w.pauseReported = true
-	cause := w.longestPause().cause
 	var names []string
 	for _, i := range w.pausedUntil(time.Now()).Nodes() {
 		if w.pauses[i].cause == cause {

@@ -78,7 +78,7 @@ func TestWaitEndsDuringPause(t *testing.T) {
 	}
 }
 
-// A replacedNode passes its requests to another node from a given time on.
+// A replacedNode passes its requests to another node from a given time on. That node has been its replica.
 type replacedNode struct {
 	old, new *memory.Node
 	at       time.Time
@@ -88,7 +88,11 @@ func (r replacedNode) Ask(ctx context.Context, req protocol.Request) (protocol.A
 	if time.Now().Before(r.at) {
 		return r.old.Ask(ctx, req)
 	}
-	return r.new.Ask(ctx, req)
+	a, err := r.new.Ask(ctx, req)
+	if a.Origin != nil {
+		a.Origin.Fed = true
+	}
+	return a, err
 }
 
 func TestReportsFailover(t *testing.T) {
@@ -123,7 +127,7 @@ func TestNewServerDelaysCommandSilently(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer terminal.Close()
-	for _, wait := range []time.Duration{0, 100 * time.Millisecond, -1} {
+	for _, wait := range []time.Duration{0, 100 * time.Millisecond, 3 * time.Second} {
 		var started time.Duration
 		lines, err := waitOn(t, "a:1", func(c *Config, all []*fakeServer) {
 			timed(c, &started)
@@ -138,8 +142,21 @@ func TestNewServerDelaysCommandSilently(t *testing.T) {
 	}
 }
 
+func TestShortPauseIsNotReported(t *testing.T) {
+	var started time.Duration
+	lines, err := waitOn(t, "a:1", func(c *Config, all []*fakeServer) {
+		timed(c, &started)
+		all[0].node.Clear()
+	})
+	wantLines(t, lines)
+	if !errors.Is(err, ErrNotRun) || started < 2*time.Second || started > 2200*time.Millisecond {
+		t.Errorf("got %v after %v, want a start after 2s, without a further delay", err, started)
+	}
+}
+
 func TestLossDuringDelayOnNewServer(t *testing.T) {
-	lines, err := waitOn(t, "a:1", func(_ *Config, all []*fakeServer) {
+	lines, err := waitOn(t, "a:1", func(c *Config, all []*fakeServer) {
+		c.Wait = 0
 		all[0].node.Clear()
 		time.AfterFunc(100*time.Millisecond, all[0].node.Clear)
 	})
@@ -154,6 +171,7 @@ func TestSignalDuringDelayOnNewServer(t *testing.T) {
 	var released time.Duration
 	lines, err := waitOn(t, "a:1", func(c *Config, all []*fakeServer) {
 		timed(c, &released)
+		c.Wait = 0
 		c.Options = append(c.Options, redlatch.WithMinHold(time.Hour), func(private.Mutex) {
 			time.Sleep(5*time.Minute - 500*time.Millisecond)
 			all[0].node.Clear()
