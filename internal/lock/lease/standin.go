@@ -105,8 +105,11 @@ func (l *Lease) extendStandIn(start time.Time) *Failure {
 func (l *Lease) releaseStandIn(ctx context.Context, s *standIn, e Ending, handOver bool) (r Release) {
 	s.lease.End()
 	l.mu.Lock()
-	set := s.set
+	set, until := s.set, l.until
 	l.mu.Unlock()
+	s.lease.mu.Lock()
+	s.lease.until = until // the call waits for a silent server no longer than without a stand-in
+	s.lease.mu.Unlock()
 	// A release that overtakes the key is repeated in the background, but the program may exit before that.
 	chans.Sleep(l.lock.Nodes.All[0].Linger(request.ForCleanup, l.lock.Timeout()), set)
 

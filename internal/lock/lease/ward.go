@@ -145,7 +145,8 @@ func (w *ward) left() time.Duration {
 // Read implements [node.Ward]. It also renews a stand-in.
 func (w *ward) Read() (protocol.Answer, error) {
 	ctx := context.WithoutCancel(w.ctx)
-	if w.lease.Valid() { // afterwards, the watch can last for long, and only a command finds out whether the client is closed
+	valid := w.lease.Valid()
+	if valid { // afterwards, the watch can last for long, and only a command finds out whether the client is closed
 		if err := w.node.Down(ctx); err != nil {
 			return protocol.Answer{}, err
 		}
@@ -154,7 +155,7 @@ func (w *ward) Read() (protocol.Answer, error) {
 	if s := w.lease.currentStandIn(); s != nil {
 		q = q.Of(s.lease.Value()).Lengthening(w.left())
 	}
-	return w.node.SendBeside(ctx, &q)
+	return w.node.SendBeside(ctx, &q, valid)
 }
 
 // Doubt implements [node.Ward]. The queue of the top-ups limits how many wards examine their keys at a time.

@@ -20,9 +20,13 @@ type serverPause struct {
 	cause       restart.Cause
 	certain     bool // see [lease.Lock.PauseOf]
 	countsTries bool // the call uses up its tries meanwhile, as it would in redsync
+
+	// givesUp is zero unless a nested call has met the pause after a restart. That pause is then a failure like any other, and
+	// the call makes its last try at this time at the latest.
+	givesUp time.Time
 }
 
-// recordPause updates c.pause and c.barred after the try o.
+// recordPause updates c.pause after the try o.
 func (c *call) recordPause(o *lease.Outcome) {
 	c.pause = serverPause{}
 	met, certain := c.lock.PauseOf(o)
@@ -31,7 +35,7 @@ func (c *call) recordPause(o *lease.Outcome) {
 	}
 	restarted := met.Cause == restart.Restart
 	if until := c.line.nestedUntil(c.lock, c.patientUntil); restarted && !until.IsZero() {
-		c.barred = time.Now().After(until) // until then, the pause is a failure like any other
+		c.pause.givesUp = until
 		return
 	}
 	left := met.Rest()

@@ -2,6 +2,7 @@ package line
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
@@ -60,14 +61,20 @@ func (t *tries) schedule(sends bool) time.Time {
 	default: // a delay of 0 without a request would be a busy loop
 		t.due = time.Now().Add(max(t.lock.WaitingDelay(t.current), minPoll)).Add(t.redsync.saved(2))
 	}
-	return earliest(t.due, t.until)
+	return earliest(t.due, t.until, t.givesUp())
 }
 
 // kept reports whether the remaining tries wait for the end of a pause. The last one always does.
 func (t *tries) kept() bool { return !t.pause.countsTries || t.current >= t.rules.Tries-1 }
 
-// keepOne makes the next try the last one.
-func (t *tries) keepOne() { t.current = max(t.current, t.rules.Tries-1) }
+// givesUp returns when a nested call makes its last try, or the zero time. Without any delay, a loop around the call would be
+// a busy one.
+func (t *tries) givesUp() time.Time {
+	if t.pause.givesUp.IsZero() {
+		return time.Time{}
+	}
+	return slices.MaxFunc([]time.Time{t.pause.givesUp, t.rules.Span.since.Add(lease.MinRetryDelay)}, time.Time.Compare)
+}
 
 // observable reports whether the user can tell how many tries there were. Otherwise, tries without a request are left out.
 func (t *tries) observable() bool { return t.rules.Tries != math.MaxInt || t.rules.CustomDelays }
@@ -76,7 +83,12 @@ func (t *tries) observable() bool { return t.rules.Tries != math.MaxInt || t.rul
 func (t *tries) isDue(now time.Time) bool { return !t.due.IsZero() && !now.Before(t.due) }
 
 // isLast reports whether the call fails if its next request does not lead to the lock.
-func (t *tries) isLast() bool { return t.current >= t.rules.Tries && !t.outwaitsPause() }
+func (t *tries) isLast() bool {
+	if at := t.givesUp(); !at.IsZero() && !time.Now().Before(at) {
+		return true
+	}
+	return t.current >= t.rules.Tries && !t.outwaitsPause()
+}
 
 // outwaitsPause reports whether a server pauses, and the maximum wait is not over.
 func (t *tries) outwaitsPause() bool { return t.pause.lasts() && time.Now().Before(t.until) }

@@ -197,7 +197,8 @@ func (n *Node) Down(ctx context.Context) error {
 }
 
 // SendBeside is like [Node.Send], for a check that no call waits for. It spares an unresponsive node that is one of several.
-func (n *Node) SendBeside(ctx context.Context, q *request.Spec) (protocol.Answer, error) {
+// Only an urgent check on the only node looks for a connection that works.
+func (n *Node) SendBeside(ctx context.Context, q *request.Spec, urgent bool) (protocol.Answer, error) {
 	if !n.Only {
 		if err := n.Unavailable(ctx, q); err != nil {
 			return protocol.Answer{}, err
@@ -205,7 +206,7 @@ func (n *Node) SendBeside(ctx context.Context, q *request.Spec) (protocol.Answer
 	}
 	n.Borrowed.Add(1)
 	defer n.Borrowed.Add(-1)
-	return n.Send(ctx, q, onlooker{needs: n.Only})
+	return n.Send(ctx, q, onlooker{needs: n.Only && urgent})
 }
 
 // An onlooker is the [Caller] of a request that leaves no key.

@@ -141,14 +141,17 @@ func TestHeartbeatEndsWithTheClient(t *testing.T) {
 
 func TestBeatsDoNotPileUpOnASilentServer(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		m := w.Lock()
-		w.TakeSent(0)
+		all := holdEach(w, 100)
 		w.Faulty[0].Hang()
-		time.Sleep(2 * time.Second)
-		if sent := w.TakeSent(0); len(sent) > 4 {
-			w.Errorf("got %v in 2s, want fewer requests than a healthy server", sent)
+		time.Sleep(time.Minute) // the locks are lost, but their work goes on
+		w.TakeSent(0)
+		time.Sleep(time.Minute)
+		if sent, healthy := len(w.TakeSent(0)), int(time.Minute/locktest.Beat); sent > healthy {
+			w.Errorf("got %d requests in a minute, want at most %d", sent, healthy)
 		}
 		w.Faulty[0].Resume()
-		w.Must(m.Unlock(w.Context()))
+		for _, held := range all {
+			w.WantErr(held.Release(), redlatch.ErrLost)
+		}
 	})
 }

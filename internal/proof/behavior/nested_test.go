@@ -24,6 +24,7 @@ var dropInKinds = map[string][]redlatch.Option{
 	"drop-in":         lockKinds["drop-in"],
 	"generated value": lockKinds["generated value"],
 	"many tries":      {manyTries},
+	"long delays":     {locktest.WithRetryDelay(3 * time.Second)},
 }
 
 // lockOuter acquires a lock of the drop-in that has another name than the one of the World.
@@ -124,11 +125,34 @@ func TestNestedCallFailsBeforeTheOuterLockExpiresInARestart(t *testing.T) {
 	}
 }
 
+func TestManyNestedCallsFailInTime(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		outer := restartUnderOuterLock(w, w.Nodes)
+		for _, g := range w.QueueGoroutines(w.Locker, 100, locktest.WithRetryDelay(3*time.Second)) {
+			<-g.Done
+			w.WantErr(g.Err, pool.ErrQuarantined)
+		}
+		if left := time.Until(outer.Until()); left < longestRetryDelay {
+			w.Errorf("the outer lock has %v left, want time for the work", left)
+		}
+	})
+}
+
+func TestLoopOfLateNestedCallsIsNotBusy(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		restartUnderOuterLock(w, w.Nodes)
+		time.Sleep(7500 * time.Millisecond)
+		m := w.NewMutex(locktest.WithRetryDelay(3 * time.Second))
+		w.WantDuration(50*time.Millisecond, func() { w.WantErr(m.Lock(w.Context()), pool.ErrQuarantined) })
+	})
+}
+
 func TestNestedCallFailsInTimeBesideAHungAndARestartedServer(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
-		restartUnderOuterLock(w, w.Nodes[:1])
+		outer := restartUnderOuterLock(w, w.Nodes[:1])
 		w.Faulty[2].Hang()
-		w.WantWithin(6*time.Second, func() { w.WantErr(w.NewMutex(locktest.DropIn).Lock(w.Context()), redlatch.ErrNoQuorum) })
+		inTime := time.Until(outer.Until()) - locktest.NodeTimeout
+		w.WantWithin(inTime, func() { w.WantErr(w.NewMutex(locktest.DropIn).Lock(w.Context()), redlatch.ErrNoQuorum) })
 		w.Faulty[2].Resume()
 	})
 }

@@ -333,7 +333,7 @@ func TestWaitersForPermitsSurviveLostQueueAndNotifications(t *testing.T) {
 		time.Sleep(10 * time.Millisecond)
 		w.Faulty[0].DropNotifications(true)
 		w.LoseData(w.Nodes)
-		time.Sleep(time.Second)
+		time.Sleep(locktest.ShortPause + time.Second)
 		for _, waiter := range waiters {
 			w.WantHolder([]*locktest.Waiter{waiter}, 0)
 		}
