@@ -56,6 +56,13 @@ func (t *Trial) Begin(ctx context.Context, try func(context.Context) error) <-ch
 	return done
 }
 
+// SucceededWithin reports whether the latest trial has found no obstacle, at most so long ago.
+func (t *Trial) SucceededWithin(d time.Duration) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.err == nil && time.Since(t.ended) <= d
+}
+
 // Err returns the result of the latest trial, or nil if that result is outdated.
 func (t *Trial) Err() error {
 	t.mu.Lock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
 )
@@ -35,7 +36,7 @@ func (c *commander) tryToConnect(ctx context.Context) {
 
 // down implements [traits.Traits.Down].
 func (c *commander) down(ctx context.Context) error {
-	if c.Overdue == nil || c.connected() {
+	if c.Overdue == nil || c.connected() || c.Trial.SucceededWithin(time.Second) { // go-redis can take that long to dial again
 		return nil
 	}
 	return c.Trial.Run(ctx, c.dial)

@@ -97,7 +97,7 @@ func (l *Lease) Unwatch() (hasStandIn bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.unwatch()
-	return l.standIn != nil
+	return l.standIn != nil && l.stage != released
 }
 
 // unwatch implements Unwatch. The caller holds mu.
@@ -111,9 +111,10 @@ func (l *Lease) unwatch() {
 	l.wards = nil // the Mutex must not keep the caller's context alive
 }
 
-// doubt makes the wards examine their keys, because an extension has found the lock lost.
-func (l *Lease) doubt() {
+// doubt makes the wards examine their keys, because an extension from the given time has found the lock lost.
+func (l *Lease) doubt(start time.Time) {
 	l.mu.Lock()
+	l.wanted = start
 	wards := l.wards
 	l.mu.Unlock()
 	for i := range wards {
@@ -143,7 +144,10 @@ func (w *ward) left() time.Duration {
 }
 
 // Read implements [node.Ward]. It also renews a stand-in.
-func (w *ward) Read() (protocol.Answer, error) {
+func (w *ward) Read() (protocol.Answer, error) { return w.read(false) }
+
+// read implements Read. With lengthens, the key of the lock then lasts as long as it is needed.
+func (w *ward) read(lengthens bool) (protocol.Answer, error) {
 	ctx := context.WithoutCancel(w.ctx)
 	valid := w.lease.Valid()
 	if valid { // afterwards, the watch can last for long, and only a command finds out whether the client is closed
@@ -154,6 +158,8 @@ func (w *ward) Read() (protocol.Answer, error) {
 	q := w.request.Reading().Identifying()
 	if s := w.lease.currentStandIn(); s != nil {
 		q = q.Of(s.lease.Value()).Lengthening(w.left())
+	} else if lengthens {
+		q = q.Lengthening(w.left())
 	}
 	return w.node.SendBeside(ctx, &q, valid)
 }
@@ -164,7 +170,7 @@ func (w *ward) Doubt() {
 	defer w.lease.mu.Unlock()
 	w.job.Stop()
 	if !w.lease.unwatched {
-		w.job = w.node.TopUp(0, w.node.TopUps(), w.examine)
+		w.job = w.node.TopUp(0, w.node.Examiners(), w.examine)
 	}
 }
 
@@ -174,7 +180,9 @@ func (w *ward) examine(node.Role) (node.Progress, time.Duration) {
 		return node.Obsolete, 0
 	}
 	known := w.master() // read first, because an overlapping attempt can set the key on a new master meanwhile
-	a, err := w.Read()
+
+	// Exclusion: a new master may have missed the latest extension, so that its key would expire during the work.
+	a, err := w.read(w.values != nil)
 	switch {
 	case errors.Is(err, pool.ErrClientClosed):
 		return node.Obsolete, 0

@@ -2,6 +2,7 @@ package line
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
@@ -25,6 +26,22 @@ type serverPause struct {
 	// the call makes its last try at this time at the latest.
 	givesUp time.Time
 }
+
+// patience returns [restart.Call.PatientUntil] for a try that begins now. If the tries of a call suffice for the short pause, it
+// makes that pause even after it has used most of them, because its last try waits for the end of a pause.
+//
+// Exclusion: the call that has waited longest is the first to ask a new master.
+func (c *call) patience() time.Time {
+	const needs = 2 * restart.ShortPause
+	if c.triesTake < needs {
+		return c.patientUntil
+	}
+	const forAnswer = restart.ShortPause / 2
+	return latest(c.patientUntil, earliest(time.Now().Add(needs+forAnswer), c.end, c.span.deadline))
+}
+
+// latest returns the later of two times.
+func latest(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
 
 // recordPause updates c.pause after the try o.
 func (c *call) recordPause(o *lease.Outcome) {

@@ -2,7 +2,6 @@ package line
 
 import (
 	"math"
-	"slices"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
@@ -73,7 +72,7 @@ func (t *tries) givesUp() time.Time {
 	if t.pause.givesUp.IsZero() {
 		return time.Time{}
 	}
-	return slices.MaxFunc([]time.Time{t.pause.givesUp, t.rules.Span.since.Add(lease.MinRetryDelay)}, time.Time.Compare)
+	return latest(t.pause.givesUp, t.rules.Span.since.Add(lease.MinRetryDelay))
 }
 
 // observable reports whether the user can tell how many tries there were. Otherwise, tries without a request are left out.

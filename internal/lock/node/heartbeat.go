@@ -187,6 +187,16 @@ func (h *Heartbeat) takeAll(p *pulse) (all []*Entry) {
 	return all
 }
 
+// Examiners returns the limit for a further top-up that examines a key. Each examiner can leave a connection in the pool, so their
+// number grows only while the waiting ones would take long.
+func (n *Node) Examiners() int {
+	const perExaminer = 50 * time.Millisecond
+	n.topUpQueue.mu.Lock()
+	waiting := time.Duration(len(n.topUps))
+	n.topUpQueue.mu.Unlock()
+	return min(1+int(waiting*n.Latency()/perExaminer), n.TopUps())
+}
+
 // Down returns why the server refuses connections, or nil. It sends no command, because go-redis dials only once a second after a
 // number of commands have failed to connect.
 func (n *Node) Down(ctx context.Context) error {

@@ -28,7 +28,7 @@ func (n *Node) sendLooking(ctx context.Context, q *request.Spec, caller Caller) 
 	case err != nil && mayRejectLook(err) && !n.Restarts.Works(): // Exclusion: a proxy replies with such errors while its server restarts
 		return n.repeatWithoutLook(ctx, q, caller, start, err)
 	}
-	if err = n.judge(q, look, start, &a, err); err == nil && onlyLooked(&a) {
+	if err = n.judge(ctx, q, look, start, &a, err); err == nil && onlyLooked(&a) {
 		return n.repeatOnNewServer(ctx, q, caller, start, a.Resent)
 	}
 	return a, err
@@ -41,8 +41,9 @@ func onlyLooked(a *protocol.Answer) bool { return a.State == 0 && a.Server != ""
 // an answer that does not count.
 //
 // Exclusion: a server that may have lost locks has no vote, even if it has set the key.
-func (n *Node) judge(q *request.Spec, look string, start time.Time, a *protocol.Answer, err error) error {
+func (n *Node) judge(ctx context.Context, q *request.Spec, look string, start time.Time, a *protocol.Answer, err error) error {
 	seen := restart.Sighting{Server: a.Server, Origin: a.Origin, Full: a.NearlyFull, Look: look, Name: q.Name, Sent: start, At: time.Now(), Rehashes: n.Rehashes}
+	seen.Renames = a.Origin != nil && n.Keys.FoundIn(ctx)
 	if full := protocol.EvictionOf(err); full != nil && full.Server != "" { // without a server, the client would stop looking
 		seen.Server, seen.Origin, seen.Full = full.Server, full.Origin, true
 		n.Restarts.Judge(seen, q.Call) // the server has no vote in any case
@@ -73,7 +74,7 @@ func (n *Node) repeatOnNewServer(ctx context.Context, q *request.Spec, caller Ca
 	if resent && request.NoEffect(err) {
 		return a, errors.New(err.Error()) // the first sending may still have had an effect
 	}
-	err = n.judge(q, protocol.AnyServer, start, &a, err)
+	err = n.judge(ctx, q, protocol.AnyServer, start, &a, err)
 	return a, err
 }
 

@@ -73,7 +73,7 @@ func (w *Watch) meet(s Sighting) *master {
 	switch {
 	case old != nil && old.run == m.run && s.Origin.Predecessor == "": // it has only created or freed its replication backlog
 		m.opened = old.opened
-	case old != nil && old.wasCopied(s.Origin, started):
+	case old != nil && (old.wasCopied(s.Origin, started) || s.Renames && !witnessed): // the latter may be another tenant's shard
 		m.succeeded, m.lastUsed = s.At, old.seen
 	case old != nil && old.seen.After(started): // a replacement, which lacks all that the old master has granted beside it
 		m.restarted = started

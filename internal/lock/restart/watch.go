@@ -125,6 +125,7 @@ type Sighting struct {
 	Sent   time.Time        // read before the acquire was sent
 	At     time.Time        // read after the answer has arrived
 
+	Renames  bool // the client reads a value of the call's context, from which a hook may derive a prefix
 	Rehashes bool // the client moves names between independent servers: see [protocol.Rehasher]
 }
 

@@ -109,6 +109,48 @@ func TestDropInEndsWithItsTriesAfterAFailover(t *testing.T) {
 	})
 }
 
+func TestDropInThatHasWaitedLongStillMakesTheShortPause(t *testing.T) {
+	for waited := 300 * time.Millisecond; waited < 3*time.Second; waited += 110 * time.Millisecond {
+		runReplicated(t, "", func(w *locktest.World, failOver func()) {
+			w.Take(0)
+			lockOuter(w, w.Locker)
+			g := w.StartLock(w.NewMutex(locktest.DropIn))
+			time.Sleep(waited)
+			w.Evict(0)
+			failOver()
+			time.Sleep(locktest.ShortPause - time.Millisecond)
+			if g.Returned() {
+				w.Errorf("after %v: the call has returned %v during the short pause", waited, g.Err)
+			}
+			<-g.Done
+			w.Must(g.Err)
+		})
+	}
+}
+
+func TestHolderLengthensAKeyThatHasMissedAnExtension(t *testing.T) {
+	runReplicated(t, "", func(w *locktest.World, failOver func()) {
+		m := w.Lock()
+		_, err := w.Nodes[0].Ask(w.Context(), protocol.Request{Op: protocol.Extend, Name: locktest.Name, Value: m.Value(), Expiry: time.Second})
+		w.Must(err)
+		failOver()
+		time.Sleep(time.Until(m.Until()) - time.Millisecond)
+		w.Must(m.Unlock(w.Context()))
+	})
+}
+
+func TestShardOfAnotherTenantIsNoReplacement(t *testing.T) {
+	type tenant struct{}
+	locktest.Run(t, 2, func(w *locktest.World) {
+		locker := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+			return w.Nodes[ctx.Value(tenant{}).(int)].Ask(ctx, req)
+		}))
+		for shard := range w.Nodes {
+			w.Must(locker.Do(context.WithValue(w.Context(), tenant{}, shard), locktest.Name, noWork, redlatch.WithNoWait()))
+		}
+	})
+}
+
 func TestIdleClientMakesOnlyTheShortPause(t *testing.T) {
 	runReplicated(t, "", func(w *locktest.World, failOver func()) {
 		time.Sleep(time.Minute)

@@ -180,6 +180,30 @@ func TestMutexThatKnowsItsLossDoesNotWaitForItself(t *testing.T) {
 	}
 }
 
+func TestMutexThatHasSeenItsValidityEndDoesNotWaitForItself(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		m := redlatch.New(w.Pools(0)...).NewMutex(locktest.Name)
+		w.Must(m.Lock(w.Context()))
+		w.LoseData(w.Nodes)
+		for time.Now().Before(m.Until()) {
+			time.Sleep(time.Second)
+		}
+		w.Must(within(w, time.Second, m.Lock))
+		w.Must(m.Unlock(w.Context()))
+	})
+}
+
+func TestExtensionThatFindsTheLossProlongsTheStandIn(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		m := w.Lock()
+		time.Sleep(6100 * time.Millisecond)
+		w.LoseData(w.Nodes)
+		w.WantErr(m.Extend(w.Context()), redlatch.ErrLost)
+		time.Sleep(time.Millisecond)
+		wantKeptOut(w, locktest.Expiry-time.Second)
+	})
+}
+
 func TestSharedMutexWaitsForTheStandInOfItsOtherGoroutine(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		m := redlatch.New(w.Pools(0)...).NewMutex(locktest.Name)

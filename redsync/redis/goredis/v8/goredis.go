@@ -60,7 +60,9 @@ func describe(delegate client.UniversalClient) goredis.Client {
 	if c := driver.Only[client.Client](own); c != nil {
 		options := c.Options()
 		connections = options.PoolSize
-		dial = goredis.DialWith(options.Dialer, options.Network, options.Addr)
+		if options.Addr != "FailoverClient" { // after Close, its dialer would connect to the sentinels again, for ever
+			dial = goredis.DialWith(options.Dialer, options.Network, options.Addr)
+		}
 	}
 	return goredis.Client{
 		ID:   delegate,
