@@ -42,6 +42,7 @@ type totals struct {
 	scenarios, messages        int
 	granted, extended, failed  int
 	functions, lostLocks       int // functions that Do has run, and how many of them lost the lock
+	standIns                   int
 	retained                   int // locks that WithMinHold kept locked after the function had returned
 	fenced, quarantined        int // locks with a fencing token, and requests that the restart guard refused
 	permits, groups, takeOvers int // composite calls that have begun their work
@@ -149,6 +150,7 @@ func (c *campaign) add(seed uint64, o outcome) {
 		c.totals.failed += w.judge.failed
 		c.totals.functions += len(w.judge.functions)
 		c.totals.lostLocks += w.judge.lostLocks
+		c.totals.standIns += w.judge.standIns
 		c.totals.retained += len(w.judge.retained)
 		c.totals.renewed += len(w.judge.renewed)
 		for _, fences := range w.judge.fences {
@@ -214,6 +216,7 @@ func (s *totals) String() string {
 	row("locks extended", "%d", s.extended)
 	row("calls that failed", "%d", s.failed)
 	row("functions run", "%d, %d of which lost the lock", s.functions, s.lostLocks)
+	row("stand-ins", "%d", s.standIns)
 	row("composite calls", "%d with a permit, %d with several names, %d with a given value", s.permits, s.groups, s.takeOvers)
 	row("renewed mutexes", "%d", s.renewed)
 	row("calls of Once", "%d ran the job, %d did not", s.jobs, s.skipped)

@@ -25,6 +25,8 @@ type client struct {
 	clock clock
 	links []*link
 
+	standIns standIns
+
 	pausesAtRandom bool // a fault pauses the client at random moments
 	isSuspended    bool // a fault suspends the client's machine
 
@@ -405,6 +407,8 @@ func (c *client) call(ctx context.Context, m *mutex, value string, op history.Op
 	t := c.world.judge.tries[value]
 	if t.untilAtCall = c.clock.timeOf(start, m.Until()); op == history.Unlock {
 		t.unlockBegins(start)
+	} else if op == history.Extend {
+		t.extendCalled = start
 	}
 	c.world.mu.Unlock()
 	err := method(ctx)

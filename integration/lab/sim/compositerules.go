@@ -85,6 +85,11 @@ func (j *judge) compositeReturned(k *compositeCall, err error) {
 	c, s, plan := k.client, j.world.s, &k.cycle.plan
 	j.compositeCalls = append(j.compositeCalls, k)
 	worked, lost, waited := k.began != never, errors.Is(err, redlatch.ErrLost), min(k.began, k.returned)
+	if k.cycle.method != byOnce {
+		for _, l := range k.locks {
+			j.checkWorkReportsLoss(c, l.value, k.ended, err)
+		}
+	}
 	switch {
 	case k.cycle.method == byOnce && !c.killed:
 		j.onceReturned(k, err)

@@ -73,6 +73,9 @@ func (c *client) runFunctionCycle(worker int, cy *cycle) {
 		stop := context.AfterFunc(fnCtx, f.recordCancelled)
 		defer stop()
 		c.runActions(f, cy, cancel)
+		if cy.stopTime > 0 && fnCtx.Err() != nil {
+			time.Sleep(cy.stopTime)
+		}
 		// Sleep briefly, so that the client sends the commands of its latest call before it releases the lock.
 		time.Sleep(jitter(cy.key() + 5))
 		return f.finish(cy.result)

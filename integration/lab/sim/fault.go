@@ -53,6 +53,9 @@ const (
 	slowNotifications    // some notifications are delayed, so that later ones overtake them
 	repeatNotifications  // some notifications arrive again after a delay
 	uncountedSubscribers // a node counts no subscribers, although its notifications still arrive
+
+	// Only the scenarios of defence.go have the following kind.
+	replace // a node is down, and is replaced by an empty server that has been running beside it
 	faultKinds
 
 	basicFaultKinds = kill + 1 // the number of kinds that generator.fault chooses from
@@ -65,7 +68,7 @@ var faultNames = [faultKinds]string{
 	"machine suspended", "wall clock set", "client killed", "replica promoted", "failover and failback",
 	"replication id changed", "fence counters lost", "subscriptions lost", "helper keys refused",
 	"old master serves", "old master demoted", "slow server", "idle connections dropped",
-	"slow notifications", "repeated notifications", "subscribers not counted",
+	"slow notifications", "repeated notifications", "subscribers not counted", "replaced by an empty server",
 }
 
 func (k faultKind) String() string { return faultNames[k] }
@@ -81,7 +84,7 @@ type fault struct {
 	client int // the affected client, for faults of clients and for partitions; -1: all clients
 	at, d  time.Duration
 	chance float64       // the probability that the fault affects a message or a step; 0: it always does
-	extent time.Duration // the longest delay or pause, the age of old data, a clock change, or how long an old master serves
+	extent time.Duration // the longest delay or pause, the age of old data or of a replacement, a clock change, or how long an old master serves
 
 	lock         int  // the lock whose key is evicted
 	sparesMarker bool // if readers hold that lock, only their set is evicted
@@ -95,6 +98,11 @@ func (f *fault) activeAt(t time.Duration) bool { return f.at <= t && t < f.end()
 
 // affects reports whether a fault of a node or the network affects the given node.
 func (f *fault) affects(node int) bool { return f.node < 0 || f.node == node }
+
+// replacesMaster reports whether the fault takes a node down, and brings it back with another process.
+func (f *fault) replacesMaster() bool {
+	return f.kind == restart || f.kind == restartEmpty || f.kind == restartOld || f.kind == promote || f.kind == replace
+}
 
 // concerns reports whether the fault can delay a request of the client to the node, or make it fail.
 func (f *fault) concerns(c *client, node int) bool {
@@ -218,6 +226,11 @@ func (s *scenario) clockChange(client int) *fault {
 // the given period, or shortly before it. If the driver of the client ignores timeouts, every earlier fault counts,
 // because the driver may wait forever for a lost reply.
 func (c *client) excuses(node int, from, to time.Duration) bool {
+	return c.excusesBeside(nil, node, from, to)
+}
+
+// excusesBeside is like excuses, but ignores the given fault.
+func (c *client) excusesBeside(ignored *fault, node int, from, to time.Duration) bool {
 	s, l := c.world.s, c.links[node]
 	if s.hasShortTimeout(c.id) || c.spec.hookPause > 0 {
 		return true // the requests of such a client can fail without a fault
@@ -225,7 +238,7 @@ func (c *client) excuses(node int, from, to time.Duration) bool {
 	recovery := 2*s.nodeTimeout(c.id) + 200*time.Millisecond
 	for i := range s.faults {
 		f := &s.faults[i]
-		if !f.concerns(c, node) {
+		if f == ignored || !f.concerns(c, node) {
 			continue
 		}
 		end := f.end() + recovery

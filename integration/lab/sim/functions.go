@@ -66,8 +66,12 @@ func (f *function) maxHoldEnd() time.Duration {
 }
 
 // quorumLost reports whether fewer than a quorum of nodes still have the key of f's lock. A node counts as having lost
-// the key if it has answered no to a request to extend or release the lock.
+// the key if it has answered no to a request to extend or release the lock. For a Locker's only node, so does an
+// answer to the heartbeat.
 func (j *judge) quorumLost(f *function) bool {
+	if j.deniedAt(f) != never {
+		return true
+	}
 	remaining := quorum.First(len(j.world.servers))
 	for _, a := range f.try.answers {
 		if (a.op == protocol.Extend || a.op == protocol.Release) && a.no {
@@ -75,6 +79,14 @@ func (j *judge) quorumLost(f *function) bool {
 		}
 	}
 	return !f.mutex.rule().won(remaining)
+}
+
+// deniedAt returns when the only node has told the heartbeat that it lacks the key of f's lock, or the constant "never".
+func (j *judge) deniedAt(f *function) time.Duration {
+	if !f.mutex.alone() {
+		return never
+	}
+	return j.recordOf(f.client, f.try.value).denied
 }
 
 // keyMissing is called when a node answers that it no longer has the key of f's lock. If the other nodes cannot form a
@@ -144,7 +156,7 @@ func (j *judge) checkRenewed(f *function, by time.Duration) {
 	valid := c.validity()
 	due := max(f.started, c.clock.timeOf(0, f.mutex.Until().Add(c.spec.expiry/3-valid)))
 	to := due + 2*c.maxResponseTime() + slack
-	if to >= by || f.maxHoldEnd() <= to || c.pausedFor(due, by) > 0 || !f.mutex.rule().won(j.healthy(c, due, to)) {
+	if to >= min(by, j.deniedAt(f)) || f.maxHoldEnd() <= to || c.pausedFor(due, by) > 0 || !f.mutex.rule().won(j.healthy(c, due, to)) {
 		return
 	}
 	if !f.try.wasExtending(due, to) {
@@ -233,6 +245,9 @@ func (j *judge) checkResult(f *function, result functionResult, err error, panic
 	defer w.mu.Unlock()
 	if f.client.killed {
 		return
+	}
+	if result != panics && !f.unlocked && f.method != byLead {
+		j.checkWorkReportsLoss(f.client, f.try.value, f.returned, err)
 	}
 	if p, _ := panicked.(error); result == panics && f.err != nil {
 		if p == nil || p != f.err {

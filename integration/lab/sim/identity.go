@@ -15,6 +15,7 @@ type identity struct {
 	predecessor string // the id that the server reports as its previous one, or ""
 	booted      int64  // when the process has started, in microseconds on the server's clock
 	loaded      bool   // the process has started from an append-only file
+	fed         bool   // the process has been a replica
 
 	started    time.Duration // the true time at which the process has started
 	restarted  bool          // the process has taken the place of one that had ended
@@ -75,6 +76,19 @@ func (s *server) look(t time.Duration, inner string, args []any) (any, error) {
 	return append(reply.([]any), seen), nil
 }
 
+// beat simulates the script beat.lua, which wraps the script with the given name.
+func (s *server) beat(t time.Duration, inner string, args []any) (any, error) {
+	reply, err := s.runScript(t, inner, args)
+	if err != nil {
+		return nil, err
+	}
+	id := ""
+	if s.spec.disclosure == tells {
+		id = s.incarnation.replID
+	}
+	return append(reply.([]any), id), nil
+}
+
 // describe returns what look.lua reports about a server that the client has not listed. As in Redis, the uptime is the
 // difference of two times in whole seconds.
 func (s *server) describe(t time.Duration) string {
@@ -87,9 +101,13 @@ func (s *server) describe(t time.Duration) string {
 	if who.loaded {
 		fileSize = someBytes
 	}
+	past := "unfed"
+	if who.fed {
+		past = "fed"
+	}
 	uptime := wholeUnits(now, second) - wholeUnits(who.booted, second)
 	fraction := (now - wholeUnits(now, second)*second) / 1000
-	return fmt.Sprintf("%s %s %s standalone %d %03d %d", who.id, who.run, predecessor, uptime, fraction, fileSize)
+	return fmt.Sprintf("%s %s %s standalone %d %03d %d %s", who.id, who.run, predecessor, uptime, fraction, fileSize, past)
 }
 
 // wholeUnits returns n/unit, rounded down even if n is negative.

@@ -68,6 +68,13 @@ func (s *server) restart(t time.Duration, continues, loaded bool) {
 	s.replaceProcess(t, next, continues)
 }
 
+// replace puts an empty server in the place of s at the time t. That server has been running since the given time.
+func (s *server) replace(t, started time.Duration) {
+	next := s.boot(started)
+	next.promotions = s.incarnation.identity.promotions
+	s.replaceProcess(t, next, false)
+}
+
 // replaceProcess gives the server new ids and clears its script cache. If continues is true, the server reports that it
 // continues an earlier replication history. In Redis, a promoted replica always reports such a history, and a master
 // that restarts with its data sometimes does.
@@ -86,7 +93,7 @@ func (s *server) replaceProcess(t time.Duration, next identity, continues bool) 
 func (s *server) promoteReplica(t time.Duration, data snapshot) {
 	s.previous = s.incarnation
 	next := s.boot(-oldAge)
-	next.promotions = s.incarnation.identity.promotions + 1
+	next.fed, next.promotions = true, s.incarnation.identity.promotions+1
 	s.replaceProcess(t, next, true)
 	s.loseData(t, data, true)
 }
@@ -97,7 +104,7 @@ func (s *server) promoteReplica(t time.Duration, data snapshot) {
 func (s *server) failBack(t time.Duration, data snapshot, newBacklog bool) {
 	n := s.incarnation.number + 1
 	next := *s.previous.identity
-	next.predecessor, next.promotions = s.incarnation.replID, s.incarnation.identity.promotions+1
+	next.fed, next.predecessor, next.promotions = true, s.incarnation.replID, s.incarnation.identity.promotions+1
 	s.incarnation = s.previous
 	s.incarnation.number, s.incarnation.replID, s.incarnation.secondOffset, s.incarnation.guardedSince = n, fmt.Sprint("id", n), 1, never
 	s.incarnation.masterChanges += 2

@@ -47,6 +47,7 @@ type judge struct {
 	bookings                  bookingCounts
 	mostPending               int
 	lostLocks, quarantined    int
+	standIns                  int
 	excusedOverlaps           int // how often two clients held a lock at once because of an injected fault
 	readerOverlaps            int // how often two readers held a lock at once
 	clocksBehind              int // how often a fencing token did not rise because a clock was behind
@@ -70,6 +71,7 @@ type try struct {
 	answers         []answer
 	extendsSent     []time.Duration // when each request to extend the lock was sent
 	rounds          []round         // in the order in which they began
+	extendCalled    time.Duration   // when the program last asked for an extension
 	unlocked        bool
 	unlockedByOther bool      // a worker other than the owner has called Unlock
 	function        *function // the function that runs while the lock is held; nil if there is none
@@ -195,6 +197,9 @@ func (j *judge) requestSent(l *link, req protocol.Request, key, now time.Duratio
 	if isReader(req.Value) {
 		j.compositeValues[req.Value] = j.readers[readerOwner(req.Value)]
 	}
+	if req.Identifies || l.client.standIns.of(req) != nil {
+		return
+	}
 	j.topUpSent(l, req, now)
 	t := j.tries[req.Value]
 	if t != nil && req.RetainAs != "" {
@@ -250,6 +255,10 @@ func (j *judge) requestDone(l *link, req protocol.Request, round, asked, now tim
 		if due := j.world.servers[l.node].grantsFrom(l.client.spec.guard); asked >= due {
 			j.report(ruleGuard, "node %d refused a lock to %s at %v, although the restart guard had ended by %v: %v", l.node, l.client.name, now, due, err)
 		}
+	}
+	j.recordMaster(l, req, a, err)
+	if req.Identifies {
+		return // the answer of the heartbeat is no vote
 	}
 	if req.Op == protocol.Extend && a.State == protocol.Yes && err == nil {
 		j.checkExtended(l, req, asked, now)
@@ -325,6 +334,7 @@ func (j *judge) callReturned(ctx context.Context, m *mutex, call history.Call) {
 	if t == nil {
 		return // Lock failed before its first attempt, or the judge cannot tell which attempt was its last
 	}
+	j.checkLossReported(t, call)
 	j.checkCallSucceeded(ctx, t, call)
 	j.checkWaitedForNodes(ctx, t, call)
 	switch call.Op {
@@ -429,6 +439,7 @@ func (j *judge) checkCalls() {
 	holds = slices.Concat(holds, j.retained, j.compositeHolds())
 	j.checkExclusion(holds)
 	j.checkCancelledBeforeNextHolder(holds)
+	j.checkDefences(holds)
 	j.checkStandbys()
 	j.checkFences()
 	for _, r := range j.retentions {

@@ -44,6 +44,7 @@ type requestKind struct {
 	value        string
 	plainRelease bool // see requestKey
 	probe, copy  bool
+	beat         bool
 }
 
 var (
@@ -69,6 +70,7 @@ func (l *link) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, 
 	}
 	req = w.replaceRetainedValue(req)
 	w.judge.checkCaller(ctx, l, req)
+	w.judge.checkStandInRequest(l, req, issued)
 	key := l.requestKey(withReproducibleValue(req))
 	w.judge.recordCopy(l, req)
 	c.maybePause(key, 1)
@@ -108,7 +110,9 @@ func (l *link) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, 
 		w.judge.checkReplicaAnswer(l, req, a, err)
 	}
 	l.recordVote(req, round, a)
-	l.recordSighting(request, a, issued, now)
+	if !req.Identifies { // no pause depends on what the heartbeat sees
+		l.recordSighting(request, req, a, issued, now)
+	}
 	w.judge.requestDone(l, req, round, asked, now, a, err)
 	if w.log != nil {
 		w.logEvent(now, c.name, "%s %s ← %d: %s", requestText(req), req.Value, l.node, answerText(a, err))
@@ -154,12 +158,13 @@ func (l *link) Listen(ctx context.Context, channel string, up func(), handed fun
 
 // requestKey returns the number from which the random delays and faults of a request are derived. Plain releases are
 // numbered separately from releases that hand the lock to a waiting client. A client can send both at the same moment,
-// so a shared numbering would differ between replays. The same applies to probes and to copies of a request.
+// so a shared numbering would differ between replays. The same applies to probes, to copies of a request, and to
+// the heartbeat.
 func (l *link) requestKey(req protocol.Request) uint64 {
 	w := l.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	kind := requestKind{req.Op, req.Value, req.Op == protocol.Release && !req.HandOver && !req.Again && !l.client.spec.withoutQueues, isProbe(req), !req.FirstSent.IsZero()}
+	kind := requestKind{req.Op, req.Value, req.Op == protocol.Release && !req.HandOver && !req.Again && !l.client.spec.withoutQueues, isProbe(req), !req.FirstSent.IsZero(), req.Identifies}
 	l.sentRequests[kind]++
 	op := uint64(req.Op)
 	if kind.plainRelease {
@@ -171,6 +176,9 @@ func (l *link) requestKey(req protocol.Request) uint64 {
 	if kind.copy {
 		op |= 1 << 10
 	}
+	if kind.beat {
+		op |= 1 << 11
+	}
 	from := mix(w.s.seed, uint64(l.client.id)<<8|uint64(l.node))
 	return mix(mixString(from, l.client.networkKey(req.Value)), op<<32|l.sentRequests[kind])
 }
@@ -179,6 +187,8 @@ func requestText(req protocol.Request) string {
 	switch {
 	case isProbe(req):
 		return "probe"
+	case req.Identifies:
+		return "heartbeat"
 	case !req.FirstSent.IsZero():
 		return "repeated " + req.Op.String()
 	}

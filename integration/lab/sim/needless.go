@@ -212,6 +212,11 @@ func (c *client) answersFromSmallPoolBy(node int, from, to time.Duration) time.D
 
 // direct reports whether the requests of m go straight to the only node, without waiting for earlier requests.
 func (m *mutex) direct() bool {
+	return m.client.spec.driver == bounded && m.alone()
+}
+
+// alone reports whether the Locker of m has only one pool.
+func (m *mutex) alone() bool {
 	sets := m.rule()
-	return m.client.spec.driver == bounded && len(sets) == 1 && sets[0].Len() == 1
+	return len(sets) == 1 && sets[0].Len() == 1
 }

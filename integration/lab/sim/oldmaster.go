@@ -75,7 +75,7 @@ func (w *world) serversOf(node int) []*server {
 var errReadOnly = errors.Join(&pool.ServerError{Message: "READONLY You can't write against a read only replica."}, pool.ErrClosed)
 
 // refusesAsReplica reports whether a replica answers a script with READONLY. All scripts try to write before they
-// report that the client lacks the key. Only a check that finds the key does not write.
+// report that the client lacks the key. Only a check that finds the key does not write, and beat.lua refuses even that.
 func (s *server) refusesAsReplica(t time.Duration, script string, args []any) bool {
 	return script != "check" || s.find(lockIndex(args[3]), t).value != args[4] || len(args) > 5 // a check that lengthens
 }

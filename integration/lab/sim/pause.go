@@ -17,6 +17,7 @@ import (
 const (
 	maxPause     = 30 * time.Second
 	overlap      = time.Second             // how much longer the pause after a failover is
+	shortPause   = 2 * time.Second         // at most the expiry
 	youngDelay   = time.Second             // how long Lead delays its work on a young server
 	coarseness   = 1100 * time.Millisecond // how much younger a server can seem to be, even with a slow clock
 	pausedTryGap = 250 * time.Millisecond  // how late a paused call may notice the end of the pause
@@ -25,6 +26,7 @@ const (
 // A sighting is an answer in which a server has told a client who it is.
 type sighting struct {
 	*identity
+	name              string // of the lock
 	asked, served, at time.Duration
 	heard             bool // the client was certainly still waiting for the answer
 }
@@ -57,9 +59,41 @@ func (s *workerState) beginLock(ctx context.Context, singleTry bool) {
 		s.patientUntil = patientUntil{0, never}
 	case singleTry:
 		s.patientUntil = patientUntil{}
+	case c.spec.dropIn && c.spec.tries != forever:
+		byTries := c.world.now() + time.Duration(c.spec.tries-1)*usualDelay
+		s.patientUntil = patientUntil{min(end, byTries), min(end, byTries+c.firstTryTime())}
 	default:
 		s.patientUntil = patientUntil{end, end}
 	}
+	s.lockBegan = c.world.now()
+}
+
+// usualDelay is what the drop-in takes for the time between two tries, unless that time is fixed.
+const usualDelay = 150 * time.Millisecond
+
+// firstTryTime bounds the time of a call's first try, after which the drop-in counts the time of its tries.
+func (c *client) firstTryTime() time.Duration {
+	s := c.world.s
+	delays := func(f fault) bool {
+		return !f.replacesMaster() && slices.ContainsFunc(c.links, func(l *link) bool { return f.concerns(c, l.node) })
+	}
+	if slices.ContainsFunc(s.faults, delays) || c.spec.hookPause > 0 || c.spec.poolSize > 0 {
+		return never / 2
+	}
+	return 2*s.nodeTimeout(c.id) + 2*c.maxResponseTime()
+}
+
+// mayBeNested reports whether the call of m belongs to the drop-in, and its client may have held another lock meanwhile.
+func (j *judge) mayBeNested(m *mutex) bool {
+	if !m.client.spec.dropIn {
+		return false
+	}
+	for _, t := range j.tries {
+		if t.mutex.client == m.client && t.mutex.lock != m.lock && t.ended >= m.lockBegan {
+			return true
+		}
+	}
+	return false
 }
 
 // defaultPause returns the duration of the client's pause after a restart, or 0 if it has another protection or none.
@@ -71,14 +105,14 @@ func (c *clientSpec) defaultPause() time.Duration {
 }
 
 // recordSighting records the answer a to the request r, if the server has told who it is.
-func (l *link) recordSighting(r *requestContext, a protocol.Answer, asked, now time.Duration) {
+func (l *link) recordSighting(r *requestContext, req protocol.Request, a protocol.Answer, asked, now time.Duration) {
 	i := slices.IndexFunc(r.messages, func(m *message) bool { return m.servedBy != nil && m.servedBy.id == a.Server })
 	if i < 0 {
 		return
 	}
 	m := r.messages[i]
 	heard := r.Err() == nil && now-asked < l.world.s.nodeTimeout(l.client.id)-slack
-	l.sightings = append(l.sightings, sighting{m.servedBy, asked, m.servedAt, now, heard})
+	l.sightings = append(l.sightings, sighting{m.servedBy, req.Name, asked, m.servedAt, now, heard})
 }
 
 // meetings returns the sightings that may be the first one that the client has heard, among those that match. The last result
@@ -137,9 +171,33 @@ func (l *link) failoverPause(who *identity, until patientUntil, t time.Duration)
 	return first + length
 }
 
-// certainPause returns the time until which the server with the given identity has no vote for a call that has asked it at the
-// time t. The result is 0 if there need not be a pause.
-func (l *link) certainPause(who *identity, until patientUntil, t time.Duration) time.Duration {
+// witnessedReplacement returns when the client has met the server with the given identity, if it must take that server for a
+// replacement of one that it has just used. Otherwise, the result is 0.
+func (l *link) witnessedReplacement(who *identity) time.Duration {
+	met, certain := l.meetings(who.sameRun)
+	if !certain || who.fed || who.restarted || !l.hasTrueClock() {
+		return 0
+	}
+	first, last := met[0], met[len(met)-1]
+	var old *sighting
+	for _, s := range l.sightings {
+		switch {
+		case s.sameRun(who) || s.at > last.at:
+		case s.identity != l.sightings[0].identity || s.name != first.name || s.name != last.name:
+			return 0 // the client may take the server for another shard
+		case s.heard && s.at < first.at:
+			old = &s
+		}
+	}
+	slowness := time.Duration(float64(last.served-who.started) * l.client.spec.drift / 2)
+	if old == nil || old.asked < who.started+coarseness+slowness+last.at-last.served || last.at-old.asked > maxPause-slack {
+		return 0
+	}
+	return first.at
+}
+
+// restartPause returns the time until which the server with the given identity has no vote for any call, or 0.
+func (l *link) restartPause(who *identity) time.Duration {
 	spec := l.client.spec
 	switch {
 	case spec.defaultPause() == 0:
@@ -147,7 +205,40 @@ func (l *link) certainPause(who *identity, until patientUntil, t time.Duration) 
 	case l.witnessedRestart(who): // the server's clock may be fast
 		return who.started + time.Duration(float64(spec.defaultPause())*(1-spec.drift/2))
 	}
-	return l.failoverPause(who, until, t)
+	if met := l.witnessedReplacement(who); met > 0 {
+		return met + spec.defaultPause()
+	}
+	return 0
+}
+
+// shortPauseEnd is like failoverPause, for the short pause on a Locker's only node.
+func (l *link) shortPauseEnd(who *identity, until patientUntil, t time.Duration) time.Duration {
+	met, certain := l.meetings(who.is)
+	if !certain || !l.hasTrueClock() {
+		return 0
+	}
+	spec := l.client.spec
+	length, first, last := min(shortPause, spec.defaultPause()), met[0].at, met[len(met)-1].at
+	if left := last + length - t; 2*left+slack > until.earliest-t {
+		return 0
+	}
+	if slices.ContainsFunc(l.sightings, func(s sighting) bool { return s.heard && s.id == who.predecessor && s.at < first }) {
+		return first + length
+	}
+	return max(0, who.started+time.Duration(float64(length)*(1-spec.drift/2))) // the server's clock may be fast
+}
+
+// certainPause returns the time until which the server with the given identity has no vote for a, whose call has asked it at
+// the time t. The result is 0 if there need not be a pause.
+func (l *link) certainPause(who *identity, a *acquisition, t time.Duration) time.Duration {
+	if l.client.spec.defaultPause() == 0 {
+		return 0
+	}
+	end := max(l.restartPause(who), l.failoverPause(who, a.patientUntil, t))
+	if a.mutex.alone() {
+		end = max(end, l.shortPauseEnd(who, a.patientUntil, t))
+	}
+	return end
 }
 
 // possiblePauses returns the periods in which the node may have no vote for a call.
@@ -161,11 +252,13 @@ func (l *link) possiblePauses(until patientUntil) (pauses []period) {
 			known = append(known, s.identity)
 		}
 	}
-	if len(known) < 2 {
-		return nil
-	}
 	for _, who := range known {
-		pauses = append(pauses, l.possibleRestartPause(who), l.possibleFailoverPause(who, until))
+		if len(known) > 1 {
+			pauses = append(pauses, l.possibleRestartPause(who), l.possibleReplacementPause(who), l.possibleFailoverPause(who, until))
+		}
+		if only := quorum.Set(0).With(l.node); l.world.s.old == only || l.world.s.new == only {
+			pauses = append(pauses, l.possibleShortPause(who, until))
+		}
 	}
 	return slices.DeleteFunc(pauses, func(p period) bool { return p.to <= p.from })
 }
@@ -178,7 +271,13 @@ func (l *link) possibleRestartPause(who *identity) period {
 	if who.loaded || !sawOther {
 		return period{}
 	}
-	started := who.started // as the client may reckon it
+	return period{max(who.started, 0), l.reckonedStart(who) + l.client.spec.defaultPause() + slack}
+}
+
+// reckonedStart returns the latest time that the client may take for the start of the given server.
+func (l *link) reckonedStart(who *identity) time.Duration {
+	met, _ := l.meetings(who.sameRun)
+	started := who.started
 	for _, s := range met {
 		reckoned := s.at
 		if l.hasTrueClock() {
@@ -187,7 +286,37 @@ func (l *link) possibleRestartPause(who *identity) period {
 		}
 		started = max(started, reckoned)
 	}
-	return period{max(who.started, 0), started + l.client.spec.defaultPause() + slack}
+	return started
+}
+
+// possibleReplacementPause returns the period in which the given server may pause all calls, because it has never been a
+// replica, and the client has used another one since its start.
+func (l *link) possibleReplacementPause(who *identity) period {
+	met, _ := l.meetings(who.is)
+	first, last := met[0], met[len(met)-1]
+	usedOther := slices.ContainsFunc(l.sightings, func(s sighting) bool {
+		return !s.sameRun(who) && s.at <= last.at && (s.asked > who.started || !l.hasTrueClock())
+	})
+	if who.fed || !usedOther {
+		return period{}
+	}
+	return period{first.asked, last.at + l.client.spec.defaultPause() + slack}
+}
+
+// possibleShortPause returns the period in which the given server may pause a call of a Locker that has no other node.
+func (l *link) possibleShortPause(who *identity, until patientUntil) period {
+	met, _ := l.meetings(who.is)
+	first, last := met[0], met[len(met)-1]
+	opened := l.reckonedStart(who)
+	if slices.ContainsFunc(l.sightings, func(s sighting) bool {
+		return (s.promotions != who.promotions || !s.sameRun(who)) && s.at <= last.at
+	}) {
+		opened = last.at
+	}
+	if until.latest == 0 {
+		return period{}
+	}
+	return period{first.asked, opened + min(shortPause, l.client.spec.defaultPause()) + slack}
 }
 
 // possibleFailoverPause returns the period in which the client's change to the given server may pause a call.

@@ -16,14 +16,17 @@ type acquisition struct {
 	mutex        *mutex
 	value        string
 	at           time.Duration
-	patientUntil patientUntil
+	patientUntil patientUntil // has no earliest time if the call may be nested
 }
 
 // lockAcquired records a new lock, and checks that it does not rest on the vote of a server that had to pause.
 func (j *judge) lockAcquired(m *mutex, value string, at time.Duration) {
 	a := &acquisition{m, value, at, m.patientUntil}
+	if j.mayBeNested(m) {
+		a.patientUntil.earliest = 0
+	}
 	j.acquisitions[value] = a
-	paused := func(l *link, set keyChange) bool { return at+slack < l.certainPause(set.by, a.patientUntil, set.at) }
+	paused := func(l *link, set keyChange) bool { return at+slack < l.certainPause(set.by, a, set.at) }
 	if j.restsOn(a, paused) {
 		j.report(rulePause, "%s acquired %s at %v with the vote of a server that may have lost locks", m.client.name, value, at)
 	}
@@ -61,6 +64,8 @@ func (j *judge) preventable(holder, rival history.Hold) bool {
 		switch {
 		case l.witnessedRestart(who):
 			return covers && j.reliesOnEarlierKey(h, l.node, who.started, r.at)
+		case l.witnessedReplacement(who) > 0:
+			return covers && j.reliesOnEarlierKey(h, l.node, who.since, r.at)
 		case l.failoverPause(who, r.patientUntil, set.at) > 0:
 			return covers && j.reliesOnEarlierKey(h, l.node, who.since+overlap, r.at)
 		}
@@ -80,10 +85,11 @@ func (j *judge) reliesOnEarlierKey(h *acquisition, node int, by, beyond time.Dur
 	})
 }
 
-// checkKeptTries checks a failed Lock of the drop-in that has begun during a pause. The tries during the pause do not count.
+// checkKeptTries checks a failed Lock of the drop-in that has begun during the pause after a restart. The tries during that
+// pause do not count, unless the call is nested.
 func (j *judge) checkKeptTries(ctx context.Context, m *mutex, call history.Call) {
 	c := m.client
-	if !c.spec.dropIn || m.patientUntil.earliest == 0 || ctx.Err() != nil || m.isClosed() {
+	if !c.spec.dropIn || m.patientUntil.earliest == 0 || ctx.Err() != nil || m.isClosed() || j.mayBeNested(m) {
 		return
 	}
 	if j.healthy(c, call.Start, call.End).Len() < len(c.links) {
@@ -93,7 +99,7 @@ func (j *judge) checkKeptTries(ctx context.Context, m *mutex, call history.Call)
 	resumes := never
 	for i, l := range c.links {
 		who := j.world.servers[i].incarnation.identity
-		end := l.certainPause(who, m.patientUntil, call.Start)
+		end := l.restartPause(who)
 		if who.since > call.Start || end < call.Start+2*c.maxResponseTime() {
 			voting = voting.With(i)
 		} else {

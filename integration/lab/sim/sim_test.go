@@ -23,6 +23,7 @@ var (
 	simHot       = flag.Int("sim.hot", -1, "how many fixed seeds with a hot lock to play; by default a sixth of -sim.seeds")
 	simRenewed   = flag.Int("sim.renewed", -1, "how many fixed seeds with renewed mutexes to play; by default a fortieth of -sim.seeds")
 	simOnce      = flag.Int("sim.once", -1, "how many fixed seeds with Once to play; by default a twentieth of -sim.seeds")
+	simDefence   = flag.Int("sim.defence", -1, "how many fixed seeds with a new master to play; by default a twentieth of -sim.seeds")
 	simSeed      = flag.Uint64("sim.seed", 0, "play only this seed, and print its events")
 	simDrop      = flag.String("sim.drop", "", "parts of -sim.seed to leave out, as printed for a failure")
 	simBrief     = flag.Bool("sim.brief", false, "print only the seed of a failure")
@@ -63,12 +64,16 @@ func TestSim(t *testing.T) {
 	if *simOnce < 0 {
 		*simOnce = *simSeeds / 20
 	}
+	if *simDefence < 0 {
+		*simDefence = *simSeeds / 20
+	}
 	playFixedSeeds(t, "fixed seeds", 0, *simSeeds)
 	playFixedSeeds(t, "fixed seeds with composite calls", firstCompositeSeed, *simComposite)
 	playFixedSeeds(t, "fixed seeds with readers", firstReaderSeed, *simReaders)
 	playFixedSeeds(t, "fixed seeds with a hot lock", firstHotSeed, *simHot)
 	playFixedSeeds(t, "fixed seeds with renewed mutexes", firstRenewedSeed, *simRenewed)
 	playFixedSeeds(t, "fixed seeds with Once", firstOnceSeed, *simOnce)
+	playFixedSeeds(t, "fixed seeds with a new master", firstDefenceSeed, *simDefence)
 	if *simRandom > 0 || *simFor > 0 {
 		playRandomSeeds(t)
 	}
@@ -94,8 +99,8 @@ func playRandomSeeds(t *testing.T) {
 }
 
 // mixedSeed returns the seed for the number n. An eighth of the seeds have readers, an eighth have a hot lock, and a
-// quarter have composite calls. A sixteenth each have renewed mutexes or Once. With -sim.seeds=0, the flag of a kind selects
-// that kind instead of the plain seeds.
+// quarter have composite calls. A sixteenth each have renewed mutexes, Once or a new master. With -sim.seeds=0, the flag of a
+// kind selects that kind instead of the plain seeds.
 func mixedSeed(n uint64) uint64 {
 	switch {
 	case n%8 == 1, *simSeeds == 0 && *simReaders > 0:
@@ -108,6 +113,8 @@ func mixedSeed(n uint64) uint64 {
 		return firstRenewedSeed + n
 	case n%16 == 6, *simSeeds == 0 && *simOnce > 0:
 		return firstOnceSeed + n
+	case n%16 == 10, *simSeeds == 0 && *simDefence > 0:
+		return firstDefenceSeed + n
 	}
 	return n
 }

@@ -105,7 +105,7 @@ func (w *world) beginFault(f *fault, now time.Duration) {
 	case hang:
 		w.hung[f.node]++
 		w.countFault(hang)
-	case restart, restartEmpty, restartOld, promote:
+	case restart, restartEmpty, restartOld, promote, replace:
 		if !w.down[f.node] {
 			w.down[f.node] = true
 			w.countFault(f.kind)
@@ -185,7 +185,7 @@ func (w *world) endFault(f *fault, now time.Duration) {
 				w.closeSubscriptions(node, f.client, now)
 			}
 		}
-	case restart, restartEmpty, restartOld, promote:
+	case restart, restartEmpty, restartOld, promote, replace:
 		w.restartNode(f, now)
 	case failOverAndBack:
 		if s := w.servers[f.node]; !w.down[f.node] && s.previous.runID != "" {
@@ -223,21 +223,24 @@ func (w *world) resumeNode(node int, now time.Duration) {
 	}
 }
 
-// restartNode starts a node again, or replaces it with a replica.
+// restartNode starts a node again, or replaces it with another server.
 func (w *world) restartNode(f *fault, now time.Duration) {
 	if !w.down[f.node] {
 		return
 	}
 	s := w.servers[f.node]
 	w.down[f.node] = false
-	if f.kind == promote {
-		s.promoteReplica(now, s.snapshotAt(f.at-f.extent))
-		return
-	}
-	hasData := f.kind != restartEmpty
-	s.restart(now, hasData && uniform(w.s.seed, uint64(f.part)) < 0.5, hasData && s.spec.appendOnly)
 	switch f.kind {
-	case restartEmpty:
+	case promote:
+		s.promoteReplica(now, s.snapshotAt(f.at-f.extent))
+	case replace:
+		s.replace(now, f.at-f.extent)
+	default:
+		hasData := f.kind != restartEmpty
+		s.restart(now, hasData && uniform(w.s.seed, uint64(f.part)) < 0.5, hasData && s.spec.appendOnly)
+	}
+	switch f.kind {
+	case restartEmpty, replace:
 		s.loseData(now, snapshot{}, true)
 		s.queues, s.permits = [numLocks]waitqueue.Queue{}, permitQueue{}
 	case restartOld: // for the wait queues, see nodeSpec.replicatesQueues

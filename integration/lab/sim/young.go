@@ -75,7 +75,7 @@ func (c *client) onDelay(begins func()) redlatch.Option {
 // hasYoungServers reports whether a server may seem young at some time.
 func (s *scenario) hasYoungServers() bool {
 	return slices.ContainsFunc(s.nodes, func(n nodeSpec) bool { return n.age > 0 }) || slices.ContainsFunc(s.faults, func(f fault) bool {
-		return f.kind == restart || f.kind == restartEmpty || f.kind == restartOld
+		return f.kind == restart || f.kind == restartEmpty || f.kind == restartOld || f.kind == replace
 	})
 }
 
