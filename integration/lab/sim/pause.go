@@ -305,6 +305,9 @@ func (l *link) possibleReplacementPause(who *identity) period {
 
 // possibleShortPause returns the period in which the given server may pause a call of a Locker that has no other node.
 func (l *link) possibleShortPause(who *identity, until patientUntil) period {
+	if until.latest == 0 {
+		return period{}
+	}
 	met, _ := l.meetings(who.is)
 	first, last := met[0], met[len(met)-1]
 	opened := l.reckonedStart(who)
@@ -313,10 +316,14 @@ func (l *link) possibleShortPause(who *identity, until patientUntil) period {
 	}) {
 		opened = last.at
 	}
-	if until.latest == 0 {
-		return period{}
+	length := min(shortPause, l.client.spec.defaultPause())
+	earliestEnd := who.started + length
+	if !l.hasTrueClock() {
+		earliestEnd = first.asked
 	}
-	return period{first.asked, opened + min(shortPause, l.client.spec.defaultPause()) + slack}
+	earliestEnd = max(first.asked, earliestEnd-time.Duration(float64(length)*l.client.spec.drift))
+	patientFrom := earliestEnd - (until.latest - earliestEnd) // see possibleFailoverPause
+	return period{max(first.asked, patientFrom-slack), opened + length + slack}
 }
 
 // possibleFailoverPause returns the period in which the client's change to the given server may pause a call.

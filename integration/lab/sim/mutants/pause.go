@@ -3,6 +3,8 @@ package main
 const (
 	restartMaster = "internal/lock/restart/master.go"
 	leasePause    = "internal/lock/lease/pause.go"
+
+	restartCase = "case witnessed || old != nil:\n\t\tm.restarted = "
 )
 
 // pauseMutants contains bugs in the protection against restarts and failovers that clients have by default.
@@ -21,11 +23,11 @@ var pauseMutants = []mutant{
 	},
 	{
 		"no pause after restart", "a server that has restarted has a vote at once",
-		[]edit{{restartMaster, "\t\tm.restarted = started\n", ""}}, 5000,
+		[]edit{{restartMaster, restartCase + "started", restartCase + "time.Time{}"}}, 5000,
 	},
 	{
 		"pause from the outage", "the pause counts from the last answer of the old server",
-		[]edit{{restartMaster, "\t\tm.restarted = started\n", "\t\tif m.restarted = started; old != nil {\n\t\t\tm.restarted = old.seen\n\t\t}\n"}}, 5000,
+		[]edit{{restartMaster, restartCase + "started", restartCase + "started\n\t\tif old != nil {\n\t\t\tm.restarted = old.seen\n\t\t}"}}, 5000,
 	},
 	{
 		"uptime taken as exact", "the pause ignores that the uptime can be a second too long",
@@ -33,10 +35,10 @@ var pauseMutants = []mutant{
 	},
 	{
 		"pause from the sighting", "the pause counts from the client's first look, however old the restart is",
-		[]edit{{restartMaster, "m.restarted = started", "m.restarted = s.At"}}, 5000,
+		[]edit{{restartMaster, restartCase + "started", restartCase + "s.At"}}, 5000,
 	},
 	{
-		"seen from the answer", "a late answer of the old server makes a restart look like a failover",
+		"seen from the answer", "a late answer of the old server makes a restart look like a replacement",
 		[]edit{{"internal/lock/restart/watch.go", "= s.Sent, s.Name", "= s.At, s.Name"}}, 5000,
 	},
 	{
@@ -45,7 +47,7 @@ var pauseMutants = []mutant{
 	},
 	{
 		"no pause after failover", "no call pauses on a promoted replica",
-		[]edit{{restartMaster, "return left > 0 && justUsed &&", "return false && justUsed &&"}}, 5000,
+		[]edit{{restartMaster, "case c.outwaits(failover, now) &&", "case false &&"}}, 5000,
 	},
 	{
 		"no second for old master", "the pause after a failover lasts only one expiry",
@@ -53,7 +55,7 @@ var pauseMutants = []mutant{
 	},
 	{
 		"failover pauses all", "calls that cannot outwait the pause after a failover have it too",
-		[]edit{{restartMaster, " && left <= c.PatientUntil.Sub(now)/patientShare", ""}}, 5000,
+		[]edit{{restartMaster, "case c.outwaits(failover, now) &&", "case failover.After(now) &&"}}, 5000,
 	},
 	{
 		"idle client pauses", "a client pauses after a failover although it has not used the old master for long",
@@ -64,8 +66,8 @@ var pauseMutants = []mutant{
 		[]edit{{"internal/lock/node/node.go", "\tif q.Call.Pause > 0 {\n", "\tif q.Op == protocol.Acquire && q.Call.Pause == 0 && q.Guard == 0 && q.Waited > 24*time.Hour {\n\t\tlooking := *q\n\t\tlooking.Call.Pause = 8 * time.Second\n\t\tq = &looking\n\t}\n\tif q.Call.Pause > 0 {\n"}}, 5000,
 	},
 	{
-		"pause uses up tries", "the tries of the drop-in's Lock count during a pause",
-		[]edit{{"internal/lock/line/tries.go", "case t.due.After(t.pause.end):", "default:"}, {"internal/lock/line/tries.go", "case t.pause.lasts():", "case false:"}}, 5000,
+		"pause uses up tries", "the tries of the drop-in's Lock count during the pause after a restart",
+		[]edit{{"internal/lock/line/pause.go", "!restarted && c.lock.CountsTries()", "c.lock.CountsTries()"}}, 5000,
 	},
 	{
 		"paused call keeps seat", "a paused call keeps the other calls of its process waiting",
@@ -76,8 +78,8 @@ var pauseMutants = []mutant{
 		[]edit{{leasePause, "return restart.Youth", "return 0"}}, 5000,
 	},
 	{
-		"no vigil", "Lead renews its lock only after a third of the expiry",
-		[]edit{{"internal/lock/renewer/renewal.go", "min(interval, restart.Vigil)", "max(interval, restart.Vigil)"}}, 5000,
+		"leader not watched", "on several servers, Lead notices a restart only with its next renewal",
+		[]edit{{leaseWard, " || k.Watchful)", ")"}}, 5000,
 	},
 }
 
@@ -85,6 +87,6 @@ var pauseMutants = []mutant{
 var groupPauseMutants = []mutant{
 	{
 		"later names impatient", "DoAll does not pause after a failover for any name but the first",
-		[]edit{{"internal/lock/line/call.go", "\tc.patientUntil = budget.patientUntil(ctx)\n\t_, failure := c.tryNow", "\t_, failure := c.tryNow"}}, 5000,
+		[]edit{{"internal/lock/line/call.go", "\tc.patientUntil = budget.patientUntil(ctx, lock)\n\t_, failure := c.tryNow", "\t_, failure := c.tryNow"}}, 5000,
 	},
 }

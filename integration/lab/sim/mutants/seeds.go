@@ -3,7 +3,7 @@ package main
 import "fmt"
 
 // seeds tells how many seeds of each kind the simulator plays.
-type seeds struct{ ordinary, composite, readers, hot, renewed, once int }
+type seeds struct{ ordinary, composite, readers, hot, renewed, once, defence int }
 
 // seeds returns the seeds within which the simulator must find m.
 func (m *mutant) seeds() seeds {
@@ -18,6 +18,8 @@ func (m *mutant) seeds() seeds {
 		return seeds{renewed: m.limit}
 	case m.needsOnce():
 		return seeds{once: m.limit}
+	case m.needsNewMaster():
+		return seeds{defence: m.limit}
 	}
 	return seeds{ordinary: m.limit}
 }
@@ -33,11 +35,14 @@ func seedsOf(mutants []mutant) seeds {
 		all.hot = max(all.hot, s.hot)
 		all.renewed = max(all.renewed, s.renewed)
 		all.once = max(all.once, s.once)
+		all.defence = max(all.defence, s.defence)
 	}
 	return all
 }
 
-func (s seeds) total() int { return s.ordinary + s.composite + s.readers + s.hot + s.renewed + s.once }
+func (s seeds) total() int {
+	return s.ordinary + s.composite + s.readers + s.hot + s.renewed + s.once + s.defence
+}
 
 // flags returns the simulator's flags for s.
 func (s seeds) flags() []string {
@@ -48,5 +53,6 @@ func (s seeds) flags() []string {
 		fmt.Sprint("-sim.hot=", s.hot),
 		fmt.Sprint("-sim.renewed=", s.renewed),
 		fmt.Sprint("-sim.once=", s.once),
+		fmt.Sprint("-sim.defence=", s.defence),
 	}
 }
