@@ -31,6 +31,7 @@ type link struct {
 	dead          int           // how many idle connections are dead
 	everDead      int           // how many idle connections have died so far
 	lastSwallowed time.Duration // when a request last took a dead connection
+	lastBeat      time.Duration // when the heartbeat last sent a request
 	lastEnded     time.Duration // when a request last ended
 	lastReleased  time.Duration // when the node last answered a release; 0 if it never has
 	gaveUp        time.Duration // when a request last failed after more than the node timeout; 0 if none has
@@ -159,13 +160,18 @@ func (l *link) Listen(ctx context.Context, channel string, up func(), handed fun
 // requestKey returns the number from which the random delays and faults of a request are derived. Plain releases are
 // numbered separately from releases that hand the lock to a waiting client. A client can send both at the same moment,
 // so a shared numbering would differ between replays. The same applies to probes, to copies of a request, and to
-// the heartbeat.
+// the heartbeat. Its equal requests of one moment share a number, because nothing tells their goroutines apart.
 func (l *link) requestKey(req protocol.Request) uint64 {
 	w := l.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	kind := requestKind{req.Op, req.Value, req.Op == protocol.Release && !req.HandOver && !req.Again && !l.client.spec.withoutQueues, isProbe(req), !req.FirstSent.IsZero(), req.Identifies}
-	l.sentRequests[kind]++
+	if !kind.beat || w.now() != l.lastBeat || l.sentRequests[kind] == 0 {
+		l.sentRequests[kind]++
+	}
+	if kind.beat {
+		l.lastBeat = w.now()
+	}
 	op := uint64(req.Op)
 	if kind.plainRelease {
 		op |= 1 << 8
