@@ -143,6 +143,9 @@ func (l *link) witnessedRestart(who *identity) bool {
 	if !who.restarted || who.loaded || len(met) == 0 || !l.hasTrueClock() {
 		return false
 	}
+	if slices.ContainsFunc(met, func(s sighting) bool { return s.fed }) {
+		return false // it has since been a replica, so the client has met it after a failover
+	}
 	witnessed := false
 	for _, s := range l.sightings {
 		if !s.sameRun(who) && s.served > who.started && s.at <= met[len(met)-1].at {
