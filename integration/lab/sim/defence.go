@@ -29,6 +29,11 @@ func (g *generator) addDefence(s *scenario) {
 	}
 	end := g.addNewMaster(s, g.share(s.unit, 0.5, 0.8))
 	g.addDefender(s, &s.clients[0])
+	if cy := &s.clients[0].workers[0].cycles[0]; len(cy.actions) > 1 && cy.actions[0].op == history.Extend && g.chance(0.5) {
+		f := &s.faults[0] // the replica has the key, but not its extension
+		f.kind, f.at, f.d, f.extent = promote, cy.thinkTime+cy.actions[0].after+beat, g.between(s.unit/1000, s.unit/4), 2*beat
+		end = f.end()
+	}
 	g.addChallenger(s, &s.clients[1], end)
 	s.parts = g.parts
 }

@@ -70,7 +70,7 @@ func (j *judge) workEnd(h *acquisition, hold history.Hold) time.Duration {
 	return end
 }
 
-// mustKeepOut reports whether a new master has lost the key of h, and h was in time to keep the rival r out.
+// mustKeepOut reports whether a new master has lost the key of h or its extension, and h was in time to keep the rival r out.
 func (j *judge) mustKeepOut(h, r *acquisition, lock int) bool {
 	c, node := h.mutex.client, h.mutex.rule()[0].Nodes()[0]
 	s := j.world.servers[node]
@@ -78,7 +78,7 @@ func (j *judge) mustKeepOut(h, r *acquisition, lock int) bool {
 	if f == nil || f.at < h.at || s.spec.disclosure != tells || s.spec.wrongRate || !r.mutex.alone() || h.mutex.isClosed() || c.spec.shared {
 		return false
 	}
-	if c.excusesBeside(f, node, h.at-maxPatience, r.at) || !s.wasFree(lock, "", f.end(), f.end()) {
+	if c.excusesBeside(f, node, h.at-maxPatience, r.at) || !s.wasFree(lock, h.value, f.end(), f.end()) {
 		return false
 	}
 
@@ -104,13 +104,13 @@ func (j *judge) mustKeepOut(h, r *acquisition, lock int) bool {
 	if l := r.mutex.client.links[node]; l.client.spec.defaultPause() > 0 {
 		arrives = max(arrives, l.shortPauseEnd(vote.by, r.patientUntil, vote.at))
 	}
-	return max(f.end(), s.takenUntil(lock, vote.at))+c.defenceTime() < arrives
+	return max(f.end(), s.takenUntil(lock, h.value, vote.at))+c.defenceTime() < arrives
 }
 
-// takenUntil returns the latest time before the given one at which the lock had a key.
-func (s *server) takenUntil(lock int, before time.Duration) (until time.Duration) {
+// takenUntil returns the latest time before the given one at which the lock had a key without the value own.
+func (s *server) takenUntil(lock int, own string, before time.Duration) (until time.Duration) {
 	for i, p := range s.past {
-		if k := p.keys[lock]; p.at < before && k.value != "" {
+		if k := p.keys[lock]; p.at < before && k.value != "" && k.value != own {
 			end := min(before, s.trueTime(k.expires+1))
 			if i+1 < len(s.past) {
 				end = min(end, s.past[i+1].at)

@@ -47,6 +47,10 @@ var defenceMutants = []mutant{
 		[]edit{{leaseStandIn, "w.request.Expiring(w.left())", "w.request"}}, 500,
 	},
 	{
+		"lost extension ignored", "a key expires early on a new master that has missed its extension",
+		[]edit{{leaseWard, "w.read(w.values != nil)", "w.read(false)"}}, 500,
+	},
+	{
 		"no short pause", "no call waits for the holders to return to a new master",
 		[]edit{{restartMaster, "case c.outwaits(short, now) &&", "case false &&"}}, 500,
 	},
