@@ -149,7 +149,7 @@ func (k *compositeCall) option(made private.Mutex) {
 	m.patientUntil = k.state.patientUntil
 	if cy.plan.maxWait > 0 {
 		end := min(m.patientUntil.latest, k.start+cy.plan.maxWait)
-		m.patientUntil = patientUntil{end, end + slack}
+		m.patientUntil = patientUntil{earliest: end, latest: end + slack}
 	}
 	if cy.plan.reads {
 		k.makeReader(m)

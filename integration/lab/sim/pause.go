@@ -41,7 +41,19 @@ func (p period) overlapWith(other period) time.Duration {
 
 // patientUntil bounds the time until which a call can wait. The bounds differ if the judge cannot tell which of two goroutines
 // makes the call. They are 0 for a single try.
-type patientUntil struct{ earliest, latest time.Duration }
+type patientUntil struct {
+	earliest, latest time.Duration
+
+	// If the drop-in's tries suffice for the short pause, each of them has the time tryPatience, up to this deadline.
+	eachTryUntil time.Duration
+}
+
+const tryPatience = 5 * time.Second
+
+// outwaitsFrom returns from when the rest of a pause with the given end may be at most half of the call's time.
+func (u patientUntil) outwaitsFrom(end time.Duration) time.Duration {
+	return end - max(u.latest-end, min(tryPatience/2, u.eachTryUntil-end))
+}
 
 // beginLock records until when the worker's next call for the lock can wait. The caller must not hold the world's mu.
 func (s *workerState) beginLock(ctx context.Context, singleTry bool) {
@@ -56,14 +68,17 @@ func (s *workerState) beginLock(ctx context.Context, singleTry bool) {
 	case c.spec.tries == 1 || c.spec.noWait:
 		s.patientUntil = patientUntil{}
 	case c.spec.shared:
-		s.patientUntil = patientUntil{0, never}
+		s.patientUntil = patientUntil{latest: never}
 	case singleTry:
 		s.patientUntil = patientUntil{}
 	case c.spec.dropIn && c.spec.tries != forever:
 		byTries := c.world.now() + time.Duration(c.spec.tries-1)*usualDelay
-		s.patientUntil = patientUntil{min(end, byTries), min(end, byTries+c.firstTryTime())}
+		s.patientUntil = patientUntil{earliest: min(end, byTries), latest: min(end, byTries+c.firstTryTime())}
+		if byTries-c.world.now() >= 2*shortPause {
+			s.patientUntil.eachTryUntil = end
+		}
 	default:
-		s.patientUntil = patientUntil{end, end}
+		s.patientUntil = patientUntil{earliest: end, latest: end}
 	}
 	s.lockBegan = c.world.now()
 }
@@ -178,7 +193,7 @@ func (l *link) failoverPause(who *identity, until patientUntil, t time.Duration)
 // replacement of one that it has just used. Otherwise, the result is 0.
 func (l *link) witnessedReplacement(who *identity) time.Duration {
 	met, certain := l.meetings(who.sameRun)
-	if !certain || who.fed || who.restarted || !l.hasTrueClock() {
+	if !certain || who.fed || who.restarted || !l.hasTrueClock() || l.maySeemOtherTenant(who) {
 		return 0
 	}
 	first, last := met[0], met[len(met)-1]
@@ -197,6 +212,13 @@ func (l *link) witnessedReplacement(who *identity) time.Duration {
 		return 0
 	}
 	return first.at
+}
+
+// maySeemOtherTenant reports whether the client may take the given server for the shard of another tenant, and then pauses as
+// after a failover. Its pool must read the context, and the server must be older than its first look.
+func (l *link) maySeemOtherTenant(who *identity) bool {
+	return l.world.s.readsCaller && slices.ContainsFunc(l.sightings, func(s sighting) bool { return !s.sameRun(who) }) &&
+		!slices.ContainsFunc(l.sightings, func(s sighting) bool { return s.heard && s.asked <= who.started })
 }
 
 // restartPause returns the time until which the server with the given identity has no vote for any call, or 0.
@@ -325,8 +347,7 @@ func (l *link) possibleShortPause(who *identity, until patientUntil) period {
 		earliestEnd = first.asked
 	}
 	earliestEnd = max(first.asked, earliestEnd-time.Duration(float64(length)*l.client.spec.drift))
-	patientFrom := earliestEnd - (until.latest - earliestEnd) // see possibleFailoverPause
-	return period{max(first.asked, patientFrom-slack), opened + length + slack}
+	return period{max(first.asked, until.outwaitsFrom(earliestEnd)-slack), opened + length + slack}
 }
 
 // possibleFailoverPause returns the period in which the client's change to the given server may pause a call.
@@ -334,15 +355,14 @@ func (l *link) possibleFailoverPause(who *identity, until patientUntil) period {
 	met, _ := l.meetings(who.is)
 	length, first, last := overlap+l.client.spec.defaultPause(), met[0], met[len(met)-1]
 	justUsed := slices.ContainsFunc(l.sightings, func(s sighting) bool {
-		seemsParallel := !l.hasTrueClock() && !s.sameRun(who) // a wrong uptime can reach back before the restart
+		// A wrong uptime can reach back before the restart.
+		seemsParallel := !s.sameRun(who) && (!l.hasTrueClock() || l.maySeemOtherTenant(who))
 		return (s.promotions != who.promotions || seemsParallel) && s.at <= last.at && first.asked-s.at < length
 	})
 	if !justUsed {
 		return period{}
 	}
-	earliestEnd := first.asked + length
-	patientFrom := earliestEnd - (until.latest - earliestEnd) // from then on, the rest of the pause is half of the call's time
-	return period{max(first.asked, patientFrom-slack), last.at + length + slack}
+	return period{max(first.asked, until.outwaitsFrom(first.asked+length)-slack), last.at + length + slack}
 }
 
 // mayPause reports whether the node may have no vote for the call of m at some time in the given period.

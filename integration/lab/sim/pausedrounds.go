@@ -86,7 +86,7 @@ func (l *link) recordVote(req protocol.Request, round time.Duration, a protocol.
 // mayHavePaused reports whether any node may have paused a call of the client so far.
 func (c *client) mayHavePaused() bool {
 	for _, l := range c.links {
-		if len(l.possiblePauses(patientUntil{0, never})) > 0 {
+		if len(l.possiblePauses(patientUntil{latest: never})) > 0 {
 			return true
 		}
 	}

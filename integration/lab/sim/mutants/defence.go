@@ -64,7 +64,7 @@ var defenceMutants = []mutant{
 	},
 	{
 		"replacement is a failover", "only patient calls pause on a replacement that has never copied the old master",
-		[]edit{{restartMaster, "old.wasCopied(s.Origin, started):", "(s.Origin.Fed || old.seen.After(started)):"}}, 500,
+		[]edit{{restartMaster, "old.wasCopied(s.Origin, started)", "s.Origin.Fed || old.seen.After(started)"}}, 500,
 	},
 	{
 		"replacement from its start", "the pause on a replacement counts from its start, although the old master has served since",
