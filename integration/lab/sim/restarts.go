@@ -117,14 +117,15 @@ func (g *generator) callWithoutPause(s *scenario) {
 	s.clients[1].workers = []worker{{cycles: []cycle{g.hold(0, s.unit, 0), again}}}
 }
 
-// triesAfterPause lets the drop-in's Lock begin during a pause. The first client is new, and keeps the lock beyond that pause.
+// triesAfterPause lets the drop-in's Lock begin during the pause after a restart. The first client is new, and keeps the lock
+// beyond that pause.
 func (g *generator) triesAfterPause(s *scenario) {
-	end := g.failMostNodes(s, pick(g, restartEmpty, promote), s.unit*3/10)
+	end := g.failMostNodes(s, restartEmpty, s.unit*3/10)
 	holder, rival := &s.clients[0], &s.clients[1]
 	work := cycle{part: g.part(), thinkTime: end + slack, timeout: s.longWait(), method: byDo, workTime: 3 * (s.unit + overlap)}
 	holder.workers = []worker{{cycles: []cycle{work}}}
-	rival.workers = []worker{{cycles: []cycle{g.hold(0, s.unit, 0), g.hold(end+g.upTo(overlap/2), 0, 0)}}}
-	rival.dropIn, rival.tries = true, manyTries
+	rival.workers = []worker{{cycles: []cycle{g.hold(0, s.unit, 0), g.hold(end+g.upTo(s.unit/2), 0, 0)}}}
+	rival.dropIn, rival.tries, rival.delay = true, manyTries, s.unit/10
 }
 
 // turnBesidePausedNode lets the second client hold the lock while node 0 pauses. The client must still set its key there.
@@ -134,7 +135,7 @@ func (g *generator) turnBesidePausedNode(s *scenario) {
 }
 
 // answerAfterRestart pauses the second client while it asks for another lock, so that it reads the answers of the old servers
-// only after their restart. It then makes a single try.
+// only after their restart. It then makes a single try, and asks for a third lock just after the pause.
 func (g *generator) answerAfterRestart(s *scenario) {
 	asks := s.unit / 10
 	resumes := g.failMostNodes(s, restartEmpty, s.unit*3/10) + youth
@@ -146,6 +147,7 @@ func (g *generator) answerAfterRestart(s *scenario) {
 		{lock: 1, cycles: []cycle{g.hold(0, s.unit, 0)}},
 		{lock: 1, cycles: []cycle{g.hold(asks, s.unit, 0)}},
 		{cycles: []cycle{try}},
+		{lock: 2, cycles: []cycle{g.hold(resumes-youth+s.unit+coarseness+s.unit/20, s.unit/20, 0)}},
 	}
 }
 
