@@ -122,10 +122,12 @@ func (g *generator) callWithoutPause(s *scenario) {
 func (g *generator) triesAfterPause(s *scenario) {
 	end := g.failMostNodes(s, restartEmpty, s.unit*3/10)
 	holder, rival := &s.clients[0], &s.clients[1]
-	work := cycle{part: g.part(), thinkTime: end + slack, timeout: s.longWait(), method: byDo, workTime: 3 * (s.unit + overlap)}
+	const expiry = 2 * time.Second // the pause must outlast the usual delays after a fault
+	holder.expiry, rival.expiry = expiry, expiry
+	work := cycle{part: g.part(), thinkTime: end + slack, timeout: s.longWait(), method: byDo, workTime: 3 * expiry}
 	holder.workers = []worker{{cycles: []cycle{work}}}
-	rival.workers = []worker{{cycles: []cycle{g.hold(0, s.unit, 0), g.hold(end+g.upTo(s.unit/2), 0, 0)}}}
-	rival.dropIn, rival.tries, rival.delay = true, manyTries, s.unit/10
+	rival.workers = []worker{{cycles: []cycle{g.hold(0, s.unit, 0), g.hold(end+g.share(expiry, 0.25, 0.5), 0, 0)}}}
+	rival.dropIn, rival.tries, rival.delay = true, manyTries, expiry/20
 }
 
 // turnBesidePausedNode lets the second client hold the lock while node 0 pauses. The client must still set its key there.
