@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
@@ -25,9 +26,20 @@ func keyspaceInfo(expiring ...int) string {
 	return text
 }
 
-// fill makes the server one that is about to evict locks, and drain gives it room again.
-func (s *Server) fill()  { s.SetInfo("memory", memoryInfo(950, "volatile-ttl")) }
-func (s *Server) drain() { s.SetInfo("memory", memoryInfo(500, "volatile-ttl")) }
+// nearlyFill makes the server one that would evict locks first, and drain gives it room again.
+func (s *Server) nearlyFill() { s.SetInfo("memory", memoryInfo(950, "volatile-ttl")) }
+func (s *Server) drain()      { s.SetInfo("memory", memoryInfo(500, "volatile-ttl")) }
+
+// evict makes the server report that it has evicted keys.
+func (s *Server) evict() {
+	s.SetInfo("stats", strings.Replace(identity["stats"], "evicted_keys:0", "evicted_keys:10", 1))
+}
+
+// fill makes the server one that evicts locks.
+func (s *Server) fill() {
+	s.evict()
+	s.nearlyFill()
+}
 
 // wantsEviction sends a request and checks that the server refuses it as want says.
 func (w *world) wantsEviction(want pool.EvictionError, req protocol.Request) {
@@ -41,7 +53,7 @@ func TestWhichServersAreAboutToEvictLocks(t *testing.T) {
 	full := memoryInfo(901, "volatile-ttl")
 	for name, test := range map[string]struct {
 		memory, keyspace string // empty if the server hides the section
-		want             string // the policy in the refusal; empty if the lock is granted
+		want             string // the policy in the refusal after an eviction; empty if the lock is granted
 	}{
 		"volatile-ttl":            {full, keyspaceInfo(40000), "volatile-ttl"},
 		"exactly 90 %":            {memoryInfo(900, "volatile-ttl"), keyspaceInfo(1), ""},
@@ -55,6 +67,9 @@ func TestWhichServersAreAboutToEvictLocks(t *testing.T) {
 		"allkeys-lfu":             {memoryInfo(901, "allkeys-lfu"), keyspaceInfo(40000), "allkeys-lfu"},
 		"random, few keys":        {memoryInfo(901, "volatile-random"), keyspaceInfo(999), "volatile-random"},
 		"random, many keys":       {memoryInfo(901, "volatile-random"), keyspaceInfo(1000), ""},
+		"unknown, few keys":       {memoryInfo(901, "volatile-lrm"), keyspaceInfo(999), "volatile-lrm"},
+		"unknown, many keys":      {memoryInfo(901, "volatile-lrm"), keyspaceInfo(1000), ""},
+		"unknown for all keys":    {memoryInfo(999, "allkeys-lrm"), keyspaceInfo(1), ""},
 		"allkeys-lru":             {memoryInfo(999, "allkeys-lru"), keyspaceInfo(1), ""},
 		"allkeys-random":          {memoryInfo(999, "allkeys-random"), keyspaceInfo(1), ""},
 		"noeviction":              {memoryInfo(999, "noeviction"), keyspaceInfo(1), ""},
@@ -74,11 +89,19 @@ func TestWhichServersAreAboutToEvictLocks(t *testing.T) {
 				w.SetInfo("keyspace", test.keyspace)
 				dry := request(protocol.Acquire, "a")
 				dry.CheckMemory = true
+				if err := w.node.DryRun(w.Context(), dry); err != nil {
+					w.Errorf("DryRun before the first eviction: got %v, want no error", err)
+				}
+				granted := protocol.Answer{State: protocol.Yes, Server: serverID, Origin: &origin, NearlyFull: test.want != ""}
+				w.wantsSeen(granted, tries(protocol.AnyServer, "a"))
+				w.FlushAll()
+
+				w.evict()
 				if err := w.node.DryRun(w.Context(), dry); (err != nil) != (test.want != "") || !strings.Contains(fmt.Sprint(err), test.want) {
 					w.Errorf("DryRun: got %v, want a refusal only for the policy %q", err, test.want)
 				}
 				if test.want == "" {
-					w.wantsSeen(protocol.Answer{State: protocol.Yes, Server: serverID, Origin: &origin}, tries(protocol.AnyServer, "a"))
+					w.wantsSeen(granted, tries(protocol.AnyServer, "a"))
 					return
 				}
 				w.wantsEviction(pool.EvictionError{Policy: test.want, Server: serverID, Origin: &origin}, tries(protocol.AnyServer, "a"))
@@ -96,14 +119,47 @@ func TestFullServerRunsNoAcquire(t *testing.T) {
 	})
 }
 
-// The look of a Redis Cluster's client has a verdict for each master.
-func TestServerHeedsOnlyItsOwnVerdict(t *testing.T) {
+func TestNearlyFullServerRunsTheAcquireAndSaysSo(t *testing.T) {
+	eachAcquire(t, func(w *world, req protocol.Request) {
+		want, keys := w.withoutLook(req)
+		want.Server, want.NearlyFull = serverID, true
+		w.nearlyFill()
+		w.wantsSeen(want, looking(listed+" "+serverID+"=?", req))
+		w.wantsKeys(keys...)
+	})
+}
+
+func TestGuardedAcquireOnAFullServer(t *testing.T) {
+	withIdentity(t, func(w *world) {
+		w.wantsGuard(5 * time.Second)
+		req := guarded("a")
+		req.CheckMemory = true
+		w.drain()
+		w.wants(protocol.Answer{State: protocol.Yes, Guarded: true}, req)
+		w.release("a")
+		w.nearlyFill()
+		w.wants(protocol.Answer{State: protocol.Yes, Guarded: true, NearlyFull: true}, req)
+		w.release("a")
+		w.evict()
+		w.wantsEviction(pool.EvictionError{Policy: "volatile-ttl"}, req)
+	})
+}
+
+func TestServerThatHidesItsEvictionsRefuses(t *testing.T) {
+	withIdentity(t, func(w *world) {
+		w.nearlyFill()
+		w.editInfo("stats", "evicted_keys", "other")
+		w.wantsEviction(pool.EvictionError{Policy: "volatile-ttl", Server: serverID}, tries(listed+" "+serverID+"=?", "a"))
+	})
+}
+
+// The look of a Redis Cluster's client can have a question for each master.
+func TestServerHeedsOnlyItsOwnQuestion(t *testing.T) {
 	withIdentity(t, func(w *world) {
 		w.fill()
-		w.wantsEviction(pool.EvictionError{Policy: "volatile-lru", Server: serverID}, tries(listed+" 9999999999=? "+serverID+"=volatile-lru", "a"))
+		w.wants(protocol.Answer{State: protocol.Yes, Server: serverID}, tries(listed+" 9999999999=?", "a"))
 		w.wantsInfos(1)
-		w.wants(protocol.Answer{State: protocol.Yes, Server: serverID}, tries(listed+" 9999999999=volatile-ttl", "a"))
-		w.wantsInfos(1)
+		w.wantsEviction(pool.EvictionError{Policy: "volatile-ttl", Server: serverID}, tries(listed+" 9999999999=? "+serverID+"=?", "a"))
 	})
 }
 
@@ -113,7 +169,7 @@ func TestFullReplicaRepliesReadOnly(t *testing.T) {
 		w.fill()
 		w.editInfo("replication", "role:master", "role:slave")
 		w.Refuse("SET", readOnly)
-		for _, look := range []string{protocol.AnyServer, listed + " " + serverID + "=?", listed + " " + serverID + "=volatile-ttl"} {
+		for _, look := range []string{protocol.AnyServer, listed + " " + serverID + "=?"} {
 			w.wantsRefusal(readOnly, tries(look, "a"))
 		}
 	})

@@ -223,20 +223,42 @@ func TestFullServerHandsNoLockToAWaiter(t *testing.T) {
 	})
 }
 
-func TestMemoryIsReadEveryFewSeconds(t *testing.T) {
+func TestNearlyFullServerGrantsLocksUntilItsFirstEviction(t *testing.T) {
+	eachKind(t, func(t *testing.T, c *cache, kind redlatch.Option) {
+		c.nearlyFill()
+		l := newProcess(t, c).With(kind)
+		for range 3 {
+			wantGranted(t, tryOnce(l, "k"))
+		}
+		if err := l.Check(t.Context(), "k").Err(); err != nil {
+			t.Errorf("Check: got %v, want no error", err)
+		}
+		c.evict()
+		wantRefused(t, tryOnce(l, "k"))
+	})
+}
+
+func TestMemoryOfAServerWithRoomIsReadEveryFewSeconds(t *testing.T) {
 	eachKind(t, func(t *testing.T, c *cache, kind redlatch.Option) {
 		l := newProcess(t, c).With(kind)
-		for _, change := range []func(){c.drain, c.fill} {
-			change()
+		wantSeldomReadings := func() {
+			t.Helper()
 			c.readings.Store(0)
 			for range 40 {
-				tryOnce(l, "k")
+				wantGranted(t, tryOnce(l, "k"))
 				time.Sleep(300 * time.Millisecond)
 			}
 			if got := c.readings.Load(); got < 3 || got > 5 {
 				t.Errorf("got %d readings in 12 s, want 3 to 5", got)
 			}
 		}
+		wantSeldomReadings()
+
+		c.fill()
+		time.Sleep(noticed)
+		wantRefused(t, tryOnce(l, "k"))
+		c.drain()
+		wantSeldomReadings()
 	})
 }
 

@@ -270,7 +270,7 @@ func TestRestartGuardAfterTheClockWasSetBack(t *testing.T) {
 
 func TestRestartGuardThatCannotCount(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
-		for _, ids := range []IDs{{"", "b1", -1}, {"a1", "", -1}} {
+		for _, ids := range []IDs{{"", "b1", -1}, {"a1", "", -1}, {zeros, "b1", -1}, {"a1", zeros, -1}} {
 			w.SetIDs(ids)
 			w.wantsRefusal("UNGUARDED this server does not report its run id and its replication id", guarded("a"))
 		}

@@ -1,6 +1,7 @@
 package scripts
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -14,8 +15,10 @@ import (
 )
 
 const (
-	serverID = "0a1b2c3d4e"
-	runID    = "f00df00df00df00df00df00df00df00df00df00d"
+	serverID      = "0a1b2c3d4e"
+	replicationID = serverID + "555555555555555555555555555555"
+	zeros         = "0000000000000000000000000000000000000000"
+	runID         = "f00df00df00df00df00df00df00df00df00df00d"
 
 	// These are values of protocol.Request.Look.
 	listed   = "- 9999999999 " + serverID
@@ -24,16 +27,16 @@ const (
 
 // identity contains the sections of INFO of a master that has been running for between 4.25 and 5.25 s.
 var identity = map[string]string{
-	"replication": "# Replication\r\nrole:master\r\nmaster_replid:" + serverID + strings.Repeat("5", 30) +
-		"\r\nmaster_replid2:" + strings.Repeat("0", 40) + "\r\nsecond_repl_offset:-1\r\n",
+	"replication": "# Replication\r\nrole:master\r\nmaster_replid:" + replicationID +
+		"\r\nmaster_replid2:" + zeros + "\r\nsecond_repl_offset:-1\r\n",
 	"server": "# Server\r\nredis_version:7.4.0\r\nredis_mode:standalone\r\nrun_id:" + runID +
 		"\r\nserver_time_usec:1700000000250999\r\nuptime_in_seconds:5\r\n",
 	"persistence": "# Persistence\r\naof_enabled:0\r\naof_last_rewrite_time_sec:-1\r\n",
-	"stats":       "# Stats\r\ntotal_net_repl_input_bytes:0\r\n",
+	"stats":       "# Stats\r\ntotal_net_repl_input_bytes:0\r\nevicted_keys:0\r\n",
 }
 
 // origin is what a client learns from identity.
-var origin = protocol.Origin{Run: runID, Age: 4250 * ms}
+var origin = protocol.Origin{Run: runID, Unfed: true, Age: 4250 * ms}
 
 // withIdentity runs the test in Lua 5.1 and in Lua 5.4, on a server that tells who it is.
 func withIdentity(t *testing.T, test func(w *world)) {
@@ -197,7 +200,7 @@ func TestOriginOfAServer(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		section, old, replacement string
-		want                      protocol.Origin // without Run
+		want                      protocol.Origin // without Run and Unfed
 	}{
 		"a promoted replica":     {"replication", "replid2:00000000000", "replid2:00abcdef123", protocol.Origin{Age: origin.Age, Predecessor: "00abcdef12"}},
 		"no second id":           {"replication", "master_replid2:", "other:", protocol.Origin{Age: origin.Age}},
@@ -209,7 +212,6 @@ func TestOriginOfAServer(t *testing.T) {
 		"Valkey":                 {"server", "redis_mode", "server_mode", protocol.Origin{Age: origin.Age}},
 		"a cluster of Valkey":    {"server", "redis_mode:standalone", "server_mode:cluster", protocol.Origin{Age: origin.Age, Cluster: true}},
 		"no mode":                {"server", "redis_mode", "other", protocol.Origin{Age: origin.Age}},
-		"a former replica":       {"stats", "input_bytes:0", "input_bytes:205", protocol.Origin{Age: origin.Age, Fed: true}},
 		"a loaded AOF":           {"persistence", rewrite, aof(-1, 4096, 88), protocol.Origin{Age: origin.Age, Loaded: true}},
 		"an AOF without keys":    {"persistence", rewrite, aof(-1, 88, 88), protocol.Origin{Age: origin.Age}},
 		"a new AOF with writes":  {"persistence", rewrite, aof(-1, 4096, 0), protocol.Origin{Age: origin.Age}},
@@ -218,20 +220,59 @@ func TestOriginOfAServer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withIdentity(t, func(w *world) {
 				w.editInfo(test.section, test.old, test.replacement)
-				test.want.Run = runID
+				test.want.Run, test.want.Unfed = runID, true
 				w.wantsSeen(protocol.Answer{Server: serverID, Origin: &test.want}, tries(unlisted, "a"))
 			})
 		})
 	}
 }
 
+func TestWhetherAServerHasBeenAReplica(t *testing.T) {
+	const predecessor = "00abcdef12"
+	for name, test := range map[string]struct {
+		version, received string // received is empty if the server does not report the bytes from a master
+		want              protocol.Origin
+	}{
+		"a former replica":           {"7.4.0", "205", protocol.Origin{Predecessor: predecessor, Fed: true}},
+		"a replica of a new master":  {"7.4.0", "205", protocol.Origin{Fed: true}},
+		"started from a snapshot":    {"7.4.0", "0", protocol.Origin{Predecessor: predecessor, Unfed: true}},
+		"hidden bytes":               {"7.4.0", "", protocol.Origin{Predecessor: predecessor}},
+		"Redis 6 with a predecessor": {"6.0.16", "", protocol.Origin{Predecessor: predecessor, Fed: true}},
+		"Redis 6 without one":        {"6.0.16", "", protocol.Origin{}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withIdentity(t, func(w *world) {
+				w.editInfo("server", "7.4.0", test.version)
+				w.editInfo("replication", "replid2:0000000000", "replid2:"+cmp.Or(test.want.Predecessor, "0000000000"))
+				w.editInfo("stats", "input_bytes:0", "input_bytes:"+test.received)
+				test.want.Run, test.want.Age = runID, origin.Age
+				w.wantsSeen(protocol.Answer{Server: serverID, Origin: &test.want}, tries(unlisted, "a"))
+			})
+		})
+	}
+}
+
+func TestIDsCanBeginWithZeros(t *testing.T) {
+	withIdentity(t, func(w *world) {
+		const id = "0000000001"
+		want := origin
+		want.Run = strings.Repeat("0", 39) + "1"
+		w.editInfo("replication", serverID, id)
+		w.editInfo("server", runID, want.Run)
+		w.wantsSeen(protocol.Answer{Server: id, Origin: &want}, tries(unlisted, "a"))
+		w.wants(protocol.Answer{State: protocol.Absent, Server: id}, beats("a"))
+	})
+}
+
 func TestServerThatTellsNothingRunsTheAcquire(t *testing.T) {
 	for name, hide := range map[string]func(w *world){
-		"INFO is denied":    func(w *world) { w.Deny("INFO") },
-		"INFO is unknown":   func(w *world) { w.Refuse("INFO", "ERR unknown command 'INFO'") },
-		"no replication id": func(w *world) { w.editInfo("replication", "master_replid:", "other:") },
-		"no run id":         func(w *world) { w.editInfo("server", "run_id", "other") },
-		"no uptime":         func(w *world) { w.editInfo("server", "uptime_in_seconds", "other") },
+		"INFO is denied":            func(w *world) { w.Deny("INFO") },
+		"INFO is unknown":           func(w *world) { w.Refuse("INFO", "ERR unknown command 'INFO'") },
+		"no replication id":         func(w *world) { w.editInfo("replication", "master_replid:", "other:") },
+		"no run id":                 func(w *world) { w.editInfo("server", "run_id", "other") },
+		"a replication id of zeros": func(w *world) { w.editInfo("replication", replicationID, zeros) },
+		"a run id of zeros":         func(w *world) { w.editInfo("server", runID, zeros) },
+		"no uptime":                 func(w *world) { w.editInfo("server", "uptime_in_seconds", "other") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			withIdentity(t, func(w *world) {
