@@ -17,11 +17,16 @@ const slots = 16384
 func (g *Group) Cluster(t TB, n int) []*Server {
 	t.Helper()
 	g.NeedContainerIPs(t)
-	nodes := g.spare(t, n, append([]string{"--cluster-enabled", "yes"}, noPersistence...))
+	nodes := g.spare(t, n, g.startClusterNode)
 	if err := FormCluster(nodes); err != nil {
 		t.Fatal(fmt.Errorf("a Redis Cluster of %s: %w", g.image, err))
 	}
 	return nodes
+}
+
+// startClusterNode starts a server that can join a Redis Cluster.
+func (g *Group) startClusterNode() (*Server, error) {
+	return g.engine.start(g.image, append([]string{"--cluster-enabled", "yes"}, noPersistence...))
 }
 
 // FormCluster makes empty servers the masters of a Redis Cluster, and returns when the cluster is ready. The slots are
@@ -61,6 +66,9 @@ func FormCluster(masters []*Server, replicas ...*Server) error {
 	}
 	for _, s := range all {
 		if err := retry(s.servesCluster); err != nil {
+			return err
+		}
+		if err := s.AwaitAge(); err != nil { // a new master needs almost as long to serve a cluster
 			return err
 		}
 	}

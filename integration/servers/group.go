@@ -36,7 +36,7 @@ func (g *Group) Image() string { return g.image }
 
 // Nodes returns n running servers, without keys, scripts, statistics or settings of earlier tests. If n is 5, the last
 // server keeps its data when it is killed. Servers that were paused, killed or disconnected are replaced, so do not use
-// the result of an earlier call again.
+// the result of an earlier call again. They are older than the short pause: see [Server.AwaitAge].
 func (g *Group) Nodes(t TB, n int) []*Server {
 	t.Helper()
 	places := make([]int, n)
@@ -87,15 +87,12 @@ func (g *Group) ready(s *Server, durable bool) (*Server, error) {
 		if !s.interrupted && s.reset() == nil {
 			return s, nil
 		}
+		g.engine.stock(k)
 		if err := g.engine.retire(s); err != nil {
 			return s, err
 		}
 	}
-	keeps := noPersistence
-	if durable {
-		keeps = fullPersistence
-	}
-	s, err := g.engine.start(g.image, keeps)
+	s, err := g.engine.unused(k)
 	if err != nil {
 		return nil, err
 	}
@@ -105,12 +102,13 @@ func (g *Group) ready(s *Server, durable bool) (*Server, error) {
 // end removes the servers that were interrupted, and makes the other servers available to other tests.
 func (g *Group) end() {
 	for place, s := range g.servers {
-		switch {
+		switch k := (kind{g.image, place == durable}); {
 		case s == nil:
 		case s.interrupted:
+			g.engine.stock(k)
 			g.engine.retire(s) // after an error, Engine.Close tries again, and reports the container
 		default:
-			g.engine.addFree(kind{g.image, place == durable}, s)
+			g.engine.addFree(k, s)
 		}
 	}
 }

@@ -19,7 +19,7 @@ func (g *Group) JoinCluster(t TB, cluster []*Server, masters ...*Server) []*Serv
 			t.Fatal(fmt.Errorf("new servers of a Redis Cluster of %s: %w", g.image, err))
 		}
 	}
-	added := g.spare(t, len(masters), append([]string{"--cluster-enabled", "yes"}, noPersistence...))
+	added := g.spare(t, len(masters), g.startClusterNode)
 	all := slices.Concat(cluster, added)
 	for i, s := range added {
 		address, port, err := s.PeerAddr()
