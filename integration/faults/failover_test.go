@@ -3,7 +3,6 @@ package faults
 import (
 	"context"
 	"slices"
-	"strconv"
 	"sync"
 	"testing"
 
@@ -12,7 +11,6 @@ import (
 	rueidisclient "github.com/redis/rueidis"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/integration/internal/admin"
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
@@ -29,7 +27,6 @@ func TestFailoverBehindAName(t *testing.T) {
 	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Spare(t, 2)
 		suite.Must(t, s[1].Follow(s[0]))
-		awaitAge(t, s[1])
 		proxy := protocoltest.NewProxy(t, s[0].Addr())
 		idle := make(map[string]*redlatch.Locker)
 		var mu sync.Mutex
@@ -123,11 +120,6 @@ func TestFailoverBySentinel(t *testing.T) {
 				app.Unlock(t, m)
 			}
 		}
-		// A server reports its age in whole seconds. A very young replica could pass for the restarted master, and cause a pause.
-		expect.Eventually(t, "a replica that has run beside its master", func() bool {
-			age, _ := strconv.Atoi(admin.Info(t, s[1], "server")["uptime_in_seconds"])
-			return age >= 3
-		})
 		useAll()
 		expect.Eventually(t, "the Sentinel lists the replica", func() bool {
 			replicas, err := sentinel.Replicas(t.Context(), "mymaster").Result()

@@ -2,14 +2,12 @@ package faults
 
 import (
 	"fmt"
-	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/redlatch/redlatch/integration/internal/admin"
 	"github.com/redlatch/redlatch/integration/internal/app"
 	"github.com/redlatch/redlatch/integration/internal/expect"
 	"github.com/redlatch/redlatch/integration/internal/suite"
@@ -53,7 +51,7 @@ func TestPauseAfterAFailoverInACluster(t *testing.T) {
 // other calls go on. It returns clients that have seen the failover.
 func wantPauseAfterFailover(t *testing.T, tag string, node endpoint, replica *servers.Server, failOver func()) fleet {
 	t.Helper()
-	awaitAge(t, replica)
+	suite.Must(t, replica.AwaitAge())
 	suite.Must(t, replica.StopReplication())
 	f, holder := newFleet(t, node), unguardedLocker(t, node)
 	for _, m := range f {
@@ -81,7 +79,7 @@ func wantPauseAfterFailover(t *testing.T, tag string, node endpoint, replica *se
 		if err := m.overtake(t, tag+m.name); err != nil {
 			return err
 		}
-		return callAll(t, m.calls(pause), tag, promoted.Add(pause))
+		return callAll(t, m.calls(pause, manyTries), tag, promoted.Add(pause))
 	})
 	if judged.Load() == 0 {
 		t.Skip("the machine is so busy that the failover has taken longer than any pause")
@@ -89,21 +87,9 @@ func wantPauseAfterFailover(t *testing.T, tag string, node endpoint, replica *se
 	return f
 }
 
-// awaitAge waits until a client can tell that the replica has run beside its master. Redis 6 does not report that it has been a
-// replica, so the promotion of a young one counts as a restart.
-func awaitAge(t *testing.T, replica *servers.Server) {
-	if admin.Info(t, replica, "stats")["total_net_repl_input_bytes"] != "" {
-		return
-	}
-	expect.Eventually(t, "the replica has run for three seconds", func() bool {
-		uptime, _ := strconv.Atoi(admin.Info(t, replica, "server")["uptime_in_seconds"])
-		return uptime >= 3
-	})
-}
-
 // overtake acquires a lock for which a patient call of the member waits, with calls that cannot outwait the pause.
 func (m *member) overtake(t *testing.T, name string) error {
-	own := m.mutex(name, app.LongTimeout)
+	own := m.mutex(name, lasting)
 	if err := own.tryLock(suite.Context(t)); err != nil {
 		return fmt.Errorf("TryLock beside a paused call: %w", err)
 	}

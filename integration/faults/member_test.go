@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -17,15 +18,25 @@ import (
 )
 
 const (
-	// longPause is the pause of a lock with app.LongTimeout. Even a busy machine reaches the server within that time.
+	// longPause is the pause of a lock with app.LongTimeout or lasting. Even a busy machine reaches the server within that time.
 	longPause = 30 * time.Second
 
 	// shortPause is the expiry, and therefore the pause, of the calls for whose end a test waits.
 	shortPause = 3 * time.Second
 
+	// newMasterPause is how long the calls that have the time wait for the holders to return to a new master.
+	newMasterPause = 2 * time.Second
+
 	// patience is the timeout of a call that can outwait longPause.
 	patience = 3 * suite.Timeout
+
+	// These are numbers of tries for the drop-in. Without a pause, fewTries would last for less than a second.
+	fewTries, manyTries = 8, math.MaxInt32
 )
+
+// lasting is like app.LongTimeout, for the locks that a member keeps. With a shorter expiry, the drop-in would shorten the pauses
+// of the member's other calls, so that they do not outlast these locks.
+var lasting = app.WithTimeouts(time.Hour, 30*time.Second)
 
 // withPause sets the expiry of a lock, and thereby the duration of its pause.
 func withPause(d time.Duration) redlatch.Option { return app.WithTimeouts(d, d) }
@@ -56,15 +67,26 @@ func (m *member) mutex(name string, options ...redlatch.Option) mutex {
 		native := m.locker.NewMutex(name, options...)
 		return mutex{native.Lock, native.TryLock, native.Unlock}
 	}
-	var converted []dropin.Option
-	for _, option := range options {
-		converted = append(converted, dropin.WithRedlatch(option))
-	}
-	replacement := m.redsync.NewMutex(name, converted...)
+	replacement := m.redsync.NewMutex(name, forDropin(options)...)
 	return mutex{replacement.LockContext, replacement.TryLockContext, func(ctx context.Context) error {
 		_, err := replacement.UnlockContext(ctx)
 		return err
 	}}
+}
+
+// patientLock returns a Lock that only its context limits.
+func (m *member) patientLock(name string, options ...redlatch.Option) func(context.Context) error {
+	if m.locker != nil {
+		return m.mutex(name, options...).lock
+	}
+	return m.redsync.NewMutex(name, append(forDropin(options), dropin.WithTries(manyTries))...).LockContext
+}
+
+func forDropin(options []redlatch.Option) (converted []dropin.Option) {
+	for _, option := range options {
+		converted = append(converted, dropin.WithRedlatch(option))
+	}
+	return converted
 }
 
 var freshNames atomic.Int64
@@ -78,7 +100,7 @@ func (m *member) reach(tag string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), suite.Timeout)
 	defer cancel()
 	for {
-		err := m.mutex(freshName(tag), app.LongTimeout).tryLock(ctx)
+		err := m.mutex(freshName(tag), lasting).tryLock(ctx)
 		if err == nil || errors.Is(err, pool.ErrQuarantined) || ctx.Err() != nil {
 			return err
 		}
@@ -99,7 +121,7 @@ func (m *member) lockPatiently(t *testing.T, name string) error {
 	var err error
 	select {
 	case <-paused.Done():
-	case err = <-inBackground(t, m.mutex(name, app.LongTimeout, hook).lock):
+	case err = <-inBackground(t, m.patientLock(name, lasting, hook)):
 	}
 	return cmp.Or(context.Cause(paused), err)
 }
@@ -120,13 +142,12 @@ func inBackground(t *testing.T, call func(context.Context) error) <-chan error {
 // A call acquires the named lock, and then runs work.
 type call func(ctx context.Context, name string, work func(context.Context) error) error
 
-// calls returns a call for each kind of lock, and for each way to wait, that the member's API has.
-func (m *member) calls(pause time.Duration) map[string]call {
+// calls returns a call for each kind of lock, and for each way to wait, that the member's API has. Only the drop-in has tries.
+func (m *member) calls(pause time.Duration, tries int) map[string]call {
 	if m.locker == nil {
 		return map[string]call{"Lock": func(ctx context.Context, name string, work func(context.Context) error) error {
-			// Without the pause, these tries would last for less than a second.
-			few := []dropin.Option{dropin.WithRedlatch(withPause(pause)), dropin.WithTries(8), dropin.WithRetryDelay(100 * time.Millisecond)}
-			if err := m.redsync.NewMutex(name, few...).LockContext(ctx); err != nil {
+			options := []dropin.Option{dropin.WithRedlatch(withPause(pause)), dropin.WithTries(tries), dropin.WithRetryDelay(100 * time.Millisecond)}
+			if err := m.redsync.NewMutex(name, options...).LockContext(ctx); err != nil {
 				return err
 			}
 			return work(ctx)

@@ -29,7 +29,7 @@ func (f fleet) wantNoPause(t *testing.T, tag string) {
 	})
 }
 
-// A new server has no pause, and neither has a server that was flushed or has its first replica.
+// A server that has been running for a few seconds has no pause, even if it was flushed or has its first replica.
 func TestNoPauseOfAServerThatKeepsRunning(t *testing.T) {
 	suite.SkipIfShort(t)
 	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
@@ -96,7 +96,7 @@ func TestNoPauseForAUserWithoutInfo(t *testing.T) {
 			return fmt.Errorf("got the commands %s, want a SET", sent)
 		})
 
-		f.each(t, func(m *member) error { return callAll(t, m.calls(longPause), noTag, time.Time{}) })
+		f.each(t, func(m *member) error { return callAll(t, m.calls(longPause, fewTries), noTag, time.Time{}) })
 		if log := admin.Do(t, s, "ACL", "LOG").([]any); len(log) != 0 && !s.Redis60() { // there, a script cannot ask for its rights
 			t.Errorf("got the ACL log %s, want none", log)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 	"testing"
 	"time"
@@ -50,8 +49,8 @@ func TestPauseAfterARestartFromASnapshot(t *testing.T) {
 	})
 }
 
-// A server that has loaded its append-only file has no pause. A server that has lost the file has one, although it has written a
-// new file before the clients return.
+// A server that has loaded its append-only file has only the pause of a new master. A server that has lost the file pauses all
+// calls, although it has written a new file before the clients return.
 func TestPauseOfAServerWithAnAppendOnlyFile(t *testing.T) {
 	suite.SkipIfShort(t)
 	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
@@ -61,6 +60,8 @@ func TestPauseOfAServerWithAnAppendOnlyFile(t *testing.T) {
 			f.wantNoPause(t, noTag)
 			app.Lock(t, app.Locker(t, []*servers.Server{s}).NewMutex("kept", redlatch.WithExpiry(time.Hour)))
 			restart(t, s)
+			f.each(t, func(m *member) error { return m.reach(noTag) })
+			time.Sleep(newMasterPause) // counts from each client's first answer
 			f.wantNoPause(t, noTag)
 			f.each(t, func(m *member) error {
 				err := m.mutex("kept", app.LongTimeout).tryLock(suite.Context(t))
@@ -142,7 +143,7 @@ func wantPauseAfter(t *testing.T, tag string, fault func() time.Time, nodes ...e
 		if err := m.mutex(tag+"held", app.LongTimeout).tryLock(suite.Context(t)); err == nil {
 			return errors.New("got a lock that another client holds")
 		}
-		return callAll(t, m.calls(shortPause), tag, lost.Add(shortPause))
+		return callAll(t, m.calls(shortPause, fewTries), tag, lost.Add(shortPause))
 	})
 	waiting.each(t, func(m *member) error {
 		acquired, err := grants[m]()
@@ -168,10 +169,7 @@ func unguardedLocker(t *testing.T, nodes ...endpoint) *redlatch.Locker {
 // has ended, and returns that time.
 func (m *member) await(t *testing.T, name string) (grant func() (time.Time, error)) {
 	hook, waits := app.WaitingHook()
-	lock := m.mutex(name, withPause(shortPause), hook).lock
-	if m.redsync != nil {
-		lock = m.redsync.NewMutex(name, dropin.WithRedlatch(withPause(shortPause)), dropin.WithRedlatch(hook), dropin.WithTries(math.MaxInt32)).LockContext
-	}
+	lock := m.patientLock(name, withPause(shortPause), hook)
 	var ended time.Time
 	result := inBackground(t, func(ctx context.Context) error {
 		err := lock(ctx)

@@ -3,6 +3,7 @@ package locking
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -258,8 +259,8 @@ func TestCheckOfDependentServers(t *testing.T) {
 	})
 }
 
-// Check reads the settings for failovers if the user may read them. Its warning about a single replica comes true, except
-// that Redis 6.0 lets scripts write without replicas.
+// Check reads the settings for failovers if the user may read them. Its warning about a single replica comes true, even
+// on Redis 6.0, which lets scripts write without replicas.
 func TestCheckOfMasterWithOneReplica(t *testing.T) {
 	suite.OnEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Spare(t, 2)
@@ -274,7 +275,10 @@ func TestCheckOfMasterWithOneReplica(t *testing.T) {
 		if s[0].Redis60() {
 			wantFindings(t, report(app.Locker(t, s[:1])), "warning scripts can ignore min-replicas-to-write")
 			suite.Must(t, s[1].Promote())
-			app.Lock(t, app.Locker(t, s[1:]).NewMutex("lock", app.LongTimeout, redlatch.WithFence()))
+			err := app.Locker(t, s[1:]).NewMutex("lock", app.LongTimeout, redlatch.WithFence()).TryLock(suite.Context(t))
+			if !errors.Is(err, redlatch.ErrNoQuorum) || !strings.Contains(err.Error(), "NOREPLICAS") {
+				t.Errorf("TryLock: got %v, want ErrNoQuorum because of NOREPLICAS", err)
+			}
 			return
 		}
 		wantFindings(t, report(app.Locker(t, s[:1])), "warning use WithStartDelay(2m42s)", "warning WithRestartGuard(1m39s) or longer after you set min-replicas-max-lag to 37", "warning all locking stops")

@@ -77,16 +77,15 @@ func TestReplicaDoesNotEndReader(t *testing.T) {
 	suite.OnNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
 		s, reader := nodes[0], app.HoldLock(t, app.ReadersOn(t, nodes))
 		m := redlatch.FromContext(reader.Context())
-		admin.Do(t, s, "RENAME", "lock", "hidden")
-		admin.Do(t, s, "REPLICAOF", "127.0.0.1", "1") // no server listens there, in the container
+		// The heartbeat must not find a master without the key. No server listens on that port, in the container.
+		admin.Together(t, s, "RENAME lock hidden", "REPLICAOF 127.0.0.1 1")
 		defer s.Promote()
 		for call, err := range map[string]error{"Extend": m.Extend(t.Context()), "Valid": locktest.Valid(m)} {
 			if errors.Is(err, redlatch.ErrLost) || !strings.Contains(fmt.Sprint(err), "READONLY") {
 				t.Errorf("%s: got %v, want READONLY without ErrLost", call, err)
 			}
 		}
-		suite.Must(t, s.Promote())
-		admin.Do(t, s, "RENAME", "hidden", "lock")
+		admin.Together(t, s, "REPLICAOF NO ONE", "RENAME hidden lock")
 		app.Extend(t, m)
 		suite.Must(t, context.Cause(reader.Context()))
 		suite.Must(t, reader.Release())

@@ -27,6 +27,24 @@ func Do(t testing.TB, s *servers.Server, command string, args ...any) any {
 	return reply
 }
 
+// Together sends several commands in one packet, so that the server runs no other command in between. Unlike a transaction, they
+// can change the server's role. Spaces separate the arguments. An error ends the test.
+func Together(t *testing.T, s *servers.Server, commands ...string) {
+	t.Helper()
+	conn, err := redis.Dial("tcp", s.Addr(), redis.DialReadTimeout(suite.Timeout))
+	suite.Must(t, err)
+	defer conn.Close()
+	for _, command := range commands {
+		words := strings.Fields(command)
+		suite.Must(t, conn.Send(words[0], redis.Args{}.AddFlat(words[1:])...))
+	}
+	suite.Must(t, conn.Flush())
+	for range commands {
+		_, err := conn.Receive()
+		suite.Must(t, err)
+	}
+}
+
 // All runs a callback for all servers concurrently. An error ends the test.
 func All(t testing.TB, nodes []*servers.Server, what func(*servers.Server) error) {
 	t.Helper()
