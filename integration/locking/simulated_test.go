@@ -208,7 +208,7 @@ func (c *twoServers) do(args []any) string {
 }
 
 // identity matches the last element of a reply of look.lua, for a server that the client has not listed.
-var identity = regexp.MustCompile(`^\w+ \w+ 0+ standalone \d+ \d+ 0$`)
+var identity = regexp.MustCompile(`^\w+ \w+ \w+ standalone \d+ \d+ 0( unfed)?$`)
 
 // withoutIdentity replaces the identity in a reply by a text that is the same for all servers.
 func withoutIdentity(reply any, err error) (any, error) {
