@@ -82,6 +82,9 @@ func (l *Lease) Watch(ctx context.Context, keeper Keeper) {
 			w.values, w.keepsValue = k.Values, k.CountsRestoredKeys()
 		}
 		w.entry.Ward = w
+		if keeper == nil { // otherwise, the heartbeat must find the loss, and stop the work
+			w.entry.Value = l.Value()
+		}
 		n.Heartbeat.Add(&w.entry, w.server)
 	}
 }
@@ -144,7 +147,12 @@ func (w *ward) left() time.Duration {
 }
 
 // Read implements [node.Ward]. It also renews a stand-in.
-func (w *ward) Read() (protocol.Answer, error) { return w.read(false) }
+func (w *ward) Read() (protocol.Answer, error) {
+	if w.node.Congested() {
+		return protocol.Answer{}, pool.ErrNotSent
+	}
+	return w.read(false)
+}
 
 // read implements Read. With lengthens, the key of the lock then lasts as long as it is needed.
 func (w *ward) read(lengthens bool) (protocol.Answer, error) {
@@ -170,7 +178,7 @@ func (w *ward) Doubt() {
 	defer w.lease.mu.Unlock()
 	w.job.Stop()
 	if !w.lease.unwatched {
-		w.job = w.node.TopUp(0, w.node.Examiners(), w.examine)
+		w.job = w.node.Examine(w.examine)
 	}
 }
 

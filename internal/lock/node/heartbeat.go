@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -37,7 +38,9 @@ type Ward interface {
 
 // An Entry is the place of a Ward in a [Heartbeat].
 type Entry struct {
-	Ward Ward // set before the first use
+	// These fields are set before the first use.
+	Ward  Ward
+	Value string // of the key; empty if Forget must not find it
 
 	// The mu of the Heartbeat guards these fields.
 	pulse *pulse // nil outside the Heartbeat
@@ -109,6 +112,17 @@ func (h *Heartbeat) Remove(e *Entry) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.remove(e)
+}
+
+// Forget takes the key with the given value out of h, because another Mutex of the client releases it.
+func (h *Heartbeat) Forget(value string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, p := range h.pulses {
+		if i := slices.IndexFunc(p.entries, func(e *Entry) bool { return e.Value == value }); i >= 0 {
+			h.remove(p.entries[i])
+		}
+	}
 }
 
 // remove implements Remove. The caller holds mu.
@@ -187,14 +201,12 @@ func (h *Heartbeat) takeAll(p *pulse) (all []*Entry) {
 	return all
 }
 
-// Examiners returns the limit for a further top-up that examines a key. Each examiner can leave a connection in the pool, so their
-// number grows only while the waiting ones would take long.
-func (n *Node) Examiners() int {
-	const perExaminer = 50 * time.Millisecond
-	n.topUpQueue.mu.Lock()
-	waiting := time.Duration(len(n.topUps))
-	n.topUpQueue.mu.Unlock()
-	return min(1+int(waiting*n.Latency()/perExaminer), n.TopUps())
+// Congested reports whether the server is silent while requests occupy half of the connections. Those requests already look for a
+// connection that works, and a heartbeat would take one from the renewals.
+func (n *Node) Congested() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.poolSize > 0 && n.underWay >= max(int(n.poolSize)/2, 1) && n.condition(time.Now(), Beat) == Unresponsive
 }
 
 // Down returns why the server refuses connections, or nil. It sends no command, because go-redis dials only once a second after a

@@ -48,7 +48,8 @@ type Attempt func(Role) (Progress, time.Duration)
 type TopUpJob struct {
 	node    *Node
 	attempt Attempt
-	limit   int // how many attempts may be under way together with this one
+	limit   int  // how many attempts may be under way together with this one
+	sparing bool // see Node.Examine
 
 	// The mu of the node's topUpQueue guards these fields.
 	stage topUpStage
@@ -79,10 +80,22 @@ type topUpQueue struct {
 
 // TopUp begins a top-up after the given delay. It runs as one of at most limit attempts. TopUp does not block.
 func (n *Node) TopUp(delay time.Duration, limit int, attempt Attempt) *TopUpJob {
+	return n.beginJob(&TopUpJob{node: n, attempt: attempt, limit: limit}, delay)
+}
+
+// Examine is like TopUp for a key that probably exists. Each simultaneous attempt can leave a connection in the pool, so the
+// attempts overlap only while the queue would otherwise take longer than examineWithin, and while no renewal needs their connections.
+func (n *Node) Examine(attempt Attempt) *TopUpJob {
+	return n.beginJob(&TopUpJob{node: n, attempt: attempt, limit: n.TopUps(), sparing: true}, 0)
+}
+
+const examineWithin = 50 * time.Millisecond
+
+// beginJob makes t due after the given delay, and returns it.
+func (n *Node) beginJob(t *TopUpJob, delay time.Duration) *TopUpJob {
 	q := &n.topUpQueue
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	t := &TopUpJob{node: n, attempt: attempt, limit: limit}
 	if n.topUps == nil {
 		n.topUps = make(map[*TopUpJob]struct{})
 	}
@@ -169,10 +182,18 @@ func (q *topUpQueue) dispatch() {
 // admits reports whether t may run now. The caller holds mu.
 func (q *topUpQueue) admits(t *TopUpJob) bool {
 	if q.works {
-		return q.running < t.limit
+		suffice := time.Duration(q.due.Len())*t.node.Latency() < time.Duration(q.running)*examineWithin
+		return q.running < t.limit && !(t.sparing && (suffice || q.running > 0 && t.node.saturated()))
 	}
 	pauses := time.Now().Before(q.resume) && !t.last
 	return q.running == 0 && !pauses
+}
+
+// saturated reports whether the requests under way need all connections of the client.
+func (n *Node) saturated() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.poolSize > 0 && n.underWay >= int(n.poolSize)
 }
 
 // roleOf returns the role of t if it runs now. The caller holds mu.

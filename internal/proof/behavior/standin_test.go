@@ -251,6 +251,10 @@ func TestWhichLocksStayLost(t *testing.T) {
 			w.LoseData(w.Nodes)
 			w.WantErr(m.Unlock(w.Context()), redlatch.ErrLost)
 		},
+		"released by its value": func(w *locktest.World) {
+			w.Must(w.NewMutex(redlatch.WithValue(w.Lock().Value())).Unlock(w.Context()))
+			w.LoseData(w.Nodes)
+		},
 		"a long expiry": func(w *locktest.World) {
 			w.Lock(redlatch.WithExpiry(30*time.Second + time.Millisecond))
 			w.LoseData(w.Nodes)
