@@ -85,6 +85,9 @@ func (j *judge) reliesOnEarlierKey(h *acquisition, node int, by, beyond time.Dur
 	})
 }
 
+// keptTries is the most tries that checkKeptTries counts. Their delays outlast the second by which a server's start is uncertain.
+const keptTries = 20
+
 // checkKeptTries checks a failed Lock of the drop-in that has begun during the pause after a restart. The tries during that
 // pause do not count, unless the call is nested.
 func (j *judge) checkKeptTries(ctx context.Context, m *mutex, call history.Call) {
@@ -112,7 +115,7 @@ func (j *judge) checkKeptTries(ctx context.Context, m *mutex, call history.Call)
 	if m.rule().won(voting) || !m.rule().won(untaken) {
 		return // the other nodes decide the tries, which therefore count
 	}
-	left := time.Duration(min(c.spec.tries, manyTries) - 2) // the first try has met the pause, and the next one ends it
+	left := time.Duration(min(c.spec.tries, keptTries) - 2) // the first try has met the pause, and the next one ends it
 	if due := resumes + left*c.spec.shortestDelay(); call.End+slack < due {
 		j.report(ruleKeepsTries, "%s's Lock failed at %v, although the pause lasted until %v, and its tries until %v", c.name, call.End, resumes, due)
 	}

@@ -127,7 +127,7 @@ func (g *generator) triesAfterPause(s *scenario) {
 	work := cycle{part: g.part(), thinkTime: end + slack, timeout: s.longWait(), method: byDo, workTime: 3 * expiry}
 	holder.workers = []worker{{cycles: []cycle{work}}}
 	rival.workers = []worker{{cycles: []cycle{g.hold(0, s.unit, 0), g.hold(end+g.share(expiry, 0.25, 0.5), 0, 0)}}}
-	rival.dropIn, rival.tries, rival.delay = true, manyTries, expiry/20
+	rival.dropIn, rival.tries, rival.delay = true, keptTries, expiry/20
 }
 
 // turnBesidePausedNode lets the second client hold the lock while node 0 pauses. The client must still set its key there.
