@@ -12,6 +12,7 @@ type identity struct {
 	predecessor      string // the replication id of the master that the server has been a replica of
 	started          time.Time
 	loaded           bool // the server has started from an append-only file
+	received         int  // the bytes that the server has received as a replica
 }
 
 // These are the ways in which a server is replaced. The first three are values of the knob restart.
@@ -36,6 +37,7 @@ func (id *identity) successor(how string, at time.Time) *identity {
 	next := oldIdentity()
 	if how == failover {
 		next.predecessor = id.replication
+		next.received = 4096
 	} else {
 		next.started = at
 		next.loaded = how != empty
@@ -51,6 +53,8 @@ func (id *identity) info(section string) string {
 	case "server":
 		return fmt.Sprintf("# Server\r\nredis_mode:standalone\r\nrun_id:%s\r\nserver_time_usec:%d\r\nuptime_in_seconds:%d\r\n",
 			id.run, now.UnixMicro(), now.Unix()-id.started.Unix())
+	case "stats":
+		return fmt.Sprintf("# Stats\r\ntotal_net_repl_input_bytes:%d\r\nevicted_keys:0\r\n", id.received)
 	case "persistence":
 		if id.loaded {
 			return "# Persistence\r\naof_enabled:1\r\naof_last_rewrite_time_sec:-1\r\naof_current_size:4096\r\naof_base_size:88\r\n"
