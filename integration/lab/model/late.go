@@ -51,6 +51,7 @@ func (s *step) shortened(client int8) bool {
 // recordRelease records that the node deletes, hands over or retains its key, and that the owner no longer asks for the
 // lock. Worlds that do not need this record have fewer states without it.
 func (s *step) recordRelease() {
+	s.succeed()
 	s.cancelBooking(s.node.owner)
 	s.drainLane(s.node.owner)
 	s.node.releasedForGood[s.node.owner-1] = s.ChecksRelease || s.AcquiresInOrder

@@ -4,8 +4,9 @@ package model
 // a patient client pauses, and for one tick longer. Unlike the restart guard, the pause applies only to tries: a holder extends
 // and sets its keys at any time.
 //
-// A client that has not seen the node before cannot pause. If it is watchful, as Lead is, it delays its work by a tick on a
-// node that has just started. A watchful holder notices within a tick that it has lost its keys.
+// A client that has not seen the node before makes at most the short pause: see standin.go. If it makes none and is watchful, as
+// Lead is, it delays its work by a tick on a node that has just started. The heartbeat shows a holder within a tick that it has
+// lost its keys.
 
 // A protection tells what a client does about restarts with default settings.
 type protection int8
@@ -15,10 +16,11 @@ const (
 	impatient                     // the client pauses after a restart
 	patient                       // the client also pauses after a failover
 	watchful                      // the client is new, and leads
+	defending                     // the client is new, has one node, and makes the short pause
 )
 
-// vigil is the time in which a watchful holder notices a loss, and overlap is the time for which an old master is assumed to serve.
-const vigil, overlap = 1, 1
+// heartbeat is the time in which a holder notices a loss, and overlap is the time for which an old master is assumed to serve.
+const heartbeat, overlap = 1, 1
 
 var (
 	restartFromLog = rule{"{node} restarts from its append-only file", "", func(s *step) bool {
@@ -58,6 +60,8 @@ func everyone(p protection) [3]protection { return [3]protection{p, p, p} }
 func (s *step) paused() bool {
 	p := s.Protections[s.clientID-1]
 	switch {
+	case p == defending:
+		return s.node.dataAge < shortPause
 	case p != impatient && p != patient:
 		return false
 	case s.node.old.role == absent:
@@ -72,28 +76,44 @@ func (s *step) workDelay() int8 {
 		return s.Delays[s.clientID-1]
 	}
 	for i := range s.nodes {
-		if s.nodes[i].dataAge < vigil {
-			return vigil
+		if s.nodes[i].dataAge < heartbeat {
+			return heartbeat
 		}
 	}
 	return 0
 }
 
-// keepVigil is called before a tick. Each watchful holder renews its keys, and ends its lock if they are no quorum.
-func (s *step) keepVigil() {
+// beat is called before a tick. The heartbeat of each watchful or defending holder reads its keys.
+func (s *step) beat() {
 	for i := range s.clients {
-		if s.Protections[i] != watchful || s.clients[i].phase != holding || s.NoVigil {
+		if s.clients[i].phase != holding || s.NoHeartbeat {
 			continue
 		}
 		s.client, s.clientID = &s.clients[i], int8(i+1)
-		for j := range s.nodes {
-			if n := &s.nodes[j]; n.owner == s.clientID {
-				n.ttl = s.expiry()
-			}
+		switch s.Protections[i] {
+		case watchful:
+			s.watch()
+		case defending:
+			s.defend()
 		}
-		if !s.quorumOfNodes(func(n *node) bool { return n.owner == s.clientID }) {
-			s.endLock()
+	}
+}
+
+// watch is the heartbeat of a watchful holder. If a key is missing, the holder renews the others, and ends its lock if they are
+// no quorum.
+func (s *step) watch() {
+	hasKey := func(n *node) bool { return n.owner == s.clientID }
+	missing := false
+	for i := range s.nodes {
+		missing = missing || s.Configurations[s.client.config].has(i) && !hasKey(&s.nodes[i])
+	}
+	for i := range s.nodes {
+		if n := &s.nodes[i]; missing && hasKey(n) {
+			n.ttl = s.expiry()
 		}
+	}
+	if !s.quorumOfNodes(hasKey) {
+		s.endLock()
 	}
 }
 
@@ -130,5 +150,5 @@ var Pauses = []Scenario{
 	{"the pause after a failover does not cover the old master", false, World{Clients: 2, Configurations: one, OldMasterServes: overlap, Protections: everyone(patient), PauseEndsEarly: overlap, Faults: failover}, TwoHolders},
 	{"a restart from an append-only file ends an earlier pause", false, World{Clients: 2, Configurations: one, Protections: everyone(impatient), LogEndsPause: true, Faults: []rule{restartEmpty, restartFromLog}}, TwoHolders},
 	{"a new leader works at once on a young node", false, World{Clients: 2, Configurations: one, NoLateAcquires: true, Protections: everyone(watchful), NoYoungDelay: true, Faults: []rule{restartBetweenTries}}, TwoHolders},
-	{"a leader renews no more often than other holders", false, World{Clients: 2, Configurations: one, NoLateAcquires: true, Protections: everyone(watchful), NoVigil: true, Faults: []rule{restartBetweenTries}}, TwoHolders},
+	{"a leader has no heartbeat", false, World{Clients: 2, Configurations: one, NoLateAcquires: true, Protections: everyone(watchful), NoHeartbeat: true, Faults: []rule{restartBetweenTries}}, TwoHolders},
 }

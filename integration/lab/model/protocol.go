@@ -66,12 +66,14 @@ type state struct {
 
 	firstUse  firstUse // see recurrence
 	breakSent bool     // a tick has passed since break replaced a value: see break.go
+	overlaps  overlaps // see standin.go
 }
 
 // The data type contains the data that one server stores for the lock.
 type data struct {
 	owner    int8 // the number of the client that has set the key, from 1; 0 if there is no key
 	retained bool // the owner has finished, and WithMinHold keeps the key under a new value
+	standIn  bool // the owner has lost the lock, and the key has a new value: see standin.go
 	ttl      int8 // ticks until the key expires
 	dataAge  int8 // the age of the node's data in ticks, according to the restart guard
 	token    int8 // the counter of fencing tokens; 0 if there is none
@@ -114,6 +116,7 @@ type client struct {
 	nextUntil     int8 // the next value of client.until, if a quorum confirms the latest request
 	reads         bool // the client uses WithShared
 	extends       bool // the client has asked the nodes to extend the lock
+	standsIn      bool // the client has asked the node to set a stand-in
 	delaying      bool // the client holds the lock, but has not begun its work: see WithStartDelay
 	delay         int8 // ticks until the client may begin its work
 	token         int8 // the fencing token of the client's lock
@@ -221,7 +224,7 @@ func (s *step) takeToken() bool {
 }
 
 // holdLock makes the client the holder of the lock. In redlatch, Lock returns nil at this moment. Only this step,
-// beginWork, checkResumed, refuseExtension, checkKeys and the top-ups detect violations of the lock's guarantees.
+// beginWork, checkResumed, refuseExtension, checkKeys, succeed and the top-ups detect violations of the lock's guarantees.
 func (s *step) holdLock() bool {
 	switch {
 	case s.client.phase == asking && s.Tokens == 0 && s.quorum(nil):
@@ -237,6 +240,7 @@ func (s *step) holdLock() bool {
 	if s.Tokens > 0 && (s.client.token <= s.client.previousToken || s.client.token <= s.lastToken && !s.Overlap) {
 		s.broken = TokenFalls
 	}
+	s.recordOverlaps()
 	s.client.phase, s.lastToken = holding, max(s.lastToken, s.client.token)
 	s.client.grants = grants{}
 	s.recordFirstHolder()
@@ -336,6 +340,7 @@ func (s *step) extend() bool {
 		return s.stay()
 	case s.hasKey(), s.ExtendsMissingKey && s.node.owner == 0:
 		s.setOwnKey(s.expiry())
+		s.succeed()
 		return s.confirm()
 	}
 	s.node.ttl = s.expiry()
@@ -408,7 +413,7 @@ func (s *step) giveUp() bool {
 // endLock ends the client's attempt to acquire the lock, or its use of the lock. The client's keys remain on the nodes
 // until the releases arrive, or until the keys expire.
 func (s *step) endLock() bool {
-	*s.client = client{phase: ended, config: s.client.config, reads: s.client.reads, extends: s.client.extends}
+	*s.client = client{phase: ended, config: s.client.config, reads: s.client.reads, extends: s.client.extends, standsIn: s.client.standsIn}
 	s.forgetReads()
 	s.forgetAnswers()
 	return true
@@ -480,7 +485,7 @@ func (s *state) inUse() (used uint8) {
 
 // tick lets a tick pass on all clocks.
 func (s *step) tick() bool {
-	s.keepVigil()
+	s.beat()
 	for i := range s.nodes {
 		n := &s.nodes[i]
 		n.tick()
@@ -535,11 +540,12 @@ func (d *data) tick() {
 	}
 }
 
-func (d *data) deleteKey() { d.owner, d.retained, d.ttl = 0, false, 0 }
+func (d *data) deleteKey() { d.owner, d.retained, d.standIn, d.ttl = 0, false, false, 0 }
 
 // setKey sets the key to the client's value, with the given time to live.
 func (s *step) setKey(ttl int8) {
 	s.node.owner, s.node.retained, s.node.ttl = s.value(), false, ttl
+	s.node.standIn = false
 	if s.ChecksLoss {
 		s.recordKey()
 	}
@@ -550,7 +556,7 @@ func (s *step) setKey(ttl int8) {
 
 // hasKey reports whether the key has the client's value.
 func (s *step) hasKey() bool {
-	return !s.node.retained && (s.node.owner == s.value() || s.SameValue && s.node.owner != 0)
+	return !s.node.retained && !s.node.standIn && (s.node.owner == s.value() || s.SameValue && s.node.owner != 0)
 }
 
 func (s *step) usesNode() bool { return s.Configurations[s.client.config].has(s.nodeIndex) }

@@ -93,6 +93,9 @@ func (w *World) moves() (moves []move) {
 	if w.TopsUp > 0 && (w.Retains || w.Detaches) {
 		rules = append(rules, retainedTopUpRules...)
 	}
+	if w.StandsIn {
+		rules = append(rules, standInRules...)
+	}
 	if w.TakesOver {
 		rules = append(rules, passValue)
 	}

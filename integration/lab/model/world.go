@@ -20,6 +20,7 @@ type World struct {
 	Faults               []rule
 
 	Protections [3]protection // of each client without the restart guard and the start delay: see pause.go
+	StandsIn    bool          // holders set stand-ins: see standin.go; needs one node
 
 	// Thirds makes a tick a third of the expiry. Only then can the answer to a renewal prolong the lock although a later
 	// renewal is under way.
@@ -52,7 +53,7 @@ type World struct {
 	SkipsJoint   bool // the old and the new configuration can be in use at the same time
 	MovesFast    bool // clients change their configuration too quickly while the clocks of nodes differ
 	ClocksDiffer bool // if a node loses its counter, its clock is behind the latest fencing token
-	Overlap      bool // two simultaneous holders are allowed, and only fencing tokens are checked
+	Overlap      bool // two simultaneous holders are allowed, and only fencing tokens and BothSucceed are checked
 
 	LosesConfirmation bool // during a failover, the reply to a release is lost, so the client retries the release
 	ReleaseOnTheWire  bool // a release arrives after the Redis client has given it up
@@ -86,7 +87,10 @@ type World struct {
 	PauseEndsEarly int8 // by this many ticks
 	LogEndsPause   bool // a restart from an append-only file makes a client forget the restart before it
 	NoYoungDelay   bool // a watchful client does not delay its work
-	NoVigil        bool // a watchful holder need not notice a loss
+	NoHeartbeat    bool // a holder need not notice a loss
+
+	StandInKeepsValue bool // a stand-in has the value of the lost lock
+	ReleaseHidesLoss  bool // Unlock succeeds if it has released a stand-in
 
 	UnconfirmedTopUp   bool // a top-up sets keys although no quorum has confirmed the lock
 	TopUpSetsExpiry    bool // a top-up also sets the time to live of an existing key with the client's value
