@@ -11,7 +11,7 @@ type counts struct {
 	Calls         [len(callNames)]calls
 	Kept, Lost    int // the locks of keepers; Kept leaves out those that need no renewal
 	LongestWait   int // the most turns that other requests had during one Lock
-	Commands      int
+	Commands      int // without the heartbeats that their price covers
 	Clients       int // one for each process and server
 	Dials         int
 	Connections   int           // open ones, minutes after the last call

@@ -19,6 +19,8 @@ type observer struct {
 	mu     sync.Mutex // guards the fields below, and those of the visits
 	counts counts
 	visits map[string]map[*visit]bool // by lock name
+
+	acquired []*visit // all that have acquired their locks, in that order
 }
 
 // A visit lasts from the Lock of a request until the request certainly holds no lock.
@@ -29,7 +31,8 @@ type visit struct {
 	until        time.Time // the request relies on its lock until this time
 	workBegan    time.Time
 	workEnded    bool
-	turns        int // how often other visits have acquired the lock since this one began
+	unlocked     time.Time // when the request has begun to release its lock
+	turns        int       // how often other visits have acquired the lock since this one began
 }
 
 func newObserver() *observer {
@@ -126,6 +129,7 @@ func (v *visit) holdUntil(until time.Time) {
 	}
 	if v.workBegan.IsZero() {
 		v.workBegan = time.Now()
+		v.acquired = append(v.acquired, v)
 	}
 	hasHeld := v.holds() // then each overlap is already counted
 	v.until = until
@@ -153,6 +157,13 @@ func (v *visit) endWork(finishedInTime bool) {
 			v.counts.TwoWorked += min(worked, time.Since(other.workBegan))
 		}
 	}
+}
+
+// unlock records that the request is about to release its lock.
+func (v *visit) unlock() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.unlocked = time.Now()
 }
 
 func (v *visit) isWorking() bool { return !v.workBegan.IsZero() && !v.workEnded }

@@ -54,6 +54,7 @@ func (q *request) serveByHand(ctx context.Context) {
 	ctx = q.contextOfWork(ctx)
 	if isClosed(q.end) { // without its work, the request would make the later calls look too good
 		q.visit.endWork(false)
+		q.visit.unlock()
 		q.mutex.UnlockContext(context.Background())
 		return
 	}
@@ -177,5 +178,6 @@ func (q *request) release(requestCtx context.Context) bool {
 	case "WithValue":
 		m = q.newMutex(q.name, m.Value(), q.generate)
 	}
+	q.visit.unlock()
 	return q.visit.call(ctx, unlockCall, func() (bool, error) { return m.UnlockContext(ctx) })
 }

@@ -191,7 +191,7 @@ func (r *run) finish() counts {
 	c := r.counts
 	c.Runs = 1
 	c.Length = length
-	c.Commands = r.commands()
+	c.Commands = r.commands() - r.pricedBeats()
 	c.WarmUp = time.Duration(4*r.processes*r.workers) * (r.roundTrip + r.busy)
 	c.Clients = len(r.clients)
 	for _, s := range r.fleet {

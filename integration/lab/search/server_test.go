@@ -26,6 +26,7 @@ type server struct {
 
 	commands, dials atomic.Int64
 	identity        atomic.Pointer[identity]
+	scripts         scriptLog
 
 	links []*link // one for each process
 
@@ -44,6 +45,7 @@ func newServer(s *setup, trace func(event string)) *server {
 	result := &server{Miniredis: m, roundTrip: s.roundTrip, dialTrips: s.dialTrips, busy: s.busy, trace: trace}
 	result.identity.Store(oldIdentity())
 	m.Server().SetPreHook(func(peer *resp.Peer, command string, args ...string) bool {
+		result.scripts.record(command, args)
 		denied := s.noChannels && (command == "SUBSCRIBE" || command == "PUBLISH")
 		if denied {
 			peer.WriteError("NOPERM No permissions to access a channel")
