@@ -3,6 +3,7 @@ package search
 // These are parts of the entries in integration/lab/limits.md.
 const (
 	restartPause = "A client cannot know that the snapshot is complete, so it pauses"
+	youngServer  = "The first calls that can wait take up to 2 s"
 	singleCopy   = "Calls with short deadlines fail more often after a stall or a dead connection"
 	noBooking    = "an expiry above 30 s.** Each handoff between processes then takes two round trips. " +
 		"With a server 40 ms away, such a lock finishes about two thirds as many requests as with redsync"
@@ -27,5 +28,10 @@ var acceptedLosses = map[string][]acceptedLoss{
 		{"/empty/(TryLock|DoNoWait)/", lockErrors, 10, restartPause},
 		{"/empty/(Lock|Do)1s/", lockErrors, 8.5, restartPause},
 		{"/empty/(Lock|Do)3s/", lockErrors, 6.5, restartPause},
+	},
+	"0.10.0": {
+		// These are means over the 20 s of a run. A call with a deadline of 3 s waits only for the last 1.5 s of the short pause.
+		{"/restart/(Lock|Do)/(quiet|busy)", lockWait, 400, youngServer},
+		{"/restart/(Lock|Do)3s/(quiet|busy)", lockWait, 110, youngServer},
 	},
 }

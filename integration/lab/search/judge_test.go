@@ -54,7 +54,7 @@ func (j *judge) pair(s scenario, number int) pair {
 		theirs := j.theirs(order{s, seed, 0})
 		ours := j.ours(order{s, seed, theirs.Length})
 		p := pair{theirs: theirs, ours: ours}
-		if longer := s.withPauseAsOutage(); longer != nil && j.lacksPause() {
+		if longer := s.withPauseAsOutage(j.name); longer != nil && !*control {
 			p.longerOutage = j.theirs(order{longer, seed, theirs.Length})
 		}
 		j.known[key] = p

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -12,21 +13,35 @@ import (
 // Only the last release has prices, so delete them when you replace the release in .ci/releases.
 var prices = map[string][]allowance{}
 
-// A pausePrice accepts what the pause costs against redsync in some measures. That depends on the length of the run, so no
-// fixed ceiling is narrow. The ceiling is redsync's own figure if its outage lasts as long as the outage and the pause together.
+// A pausePrice accepts what a pause costs in some measures, against a judge that lacks the pause. That depends on the length of the
+// run, so no fixed ceiling is narrow. The ceiling is the judge's own figure if its outage lasts as long as the outage and the pause
+// together.
 type pausePrice struct {
 	knobs    string // see [allowance]
 	measures []*measure
+	judges   []string // that lack the pause
 }
 
-const waitsInFailover = "restart=failover trylock= tries=,3,100"
+const (
+	waitsInFailover = "restart=failover trylock= tries=,3,100"
+	waitsAfterStart = "restart=with-data servers= trylock= tries=,3,100"
+
+	shortPause = 2 * time.Second
+)
+
+var (
+	lackEachPause  = []string{"redsync"}
+	lackShortPause = []string{"redsync", "0.10.0"}
+)
 
 var pausePrices = []pausePrice{
-	{"restart=empty", []*measure{finished, lockTime, freeLockTime, failedLocks, failedFreeLocks, failedLockTime}},
-	{waitsInFailover, []*measure{finished, lockTime, freeLockTime}},
+	{"restart=empty", []*measure{finished, lockTime, freeLockTime, failedLocks, failedFreeLocks, failedLockTime}, lackEachPause},
+	{waitsInFailover, []*measure{finished, lockTime, freeLockTime}, lackEachPause},
+	{waitsAfterStart, []*measure{finished, lockTime, freeLockTime}, lackShortPause},
 
 	// A call cannot know that its caller will leave.
-	{waitsInFailover + " ctx=cancellation", []*measure{failedLocks, failedFreeLocks, failedLockTime}},
+	{waitsInFailover + " ctx=cancellation", []*measure{failedLocks, failedFreeLocks, failedLockTime}, lackEachPause},
+	{waitsAfterStart + " ctx=cancellation", []*measure{failedLocks, failedFreeLocks, failedLockTime}, lackShortPause},
 }
 
 // paysForPause reports whether a price of the pause applies to the measure m in s.
@@ -36,13 +51,35 @@ func (m *measure) paysForPause(s scenario) bool {
 	})
 }
 
-// withPauseAsOutage returns s with an outage that is longer by the pause, or nil if no price of the pause applies.
-func (s scenario) withPauseAsOutage() scenario {
+// withPauseAsOutage returns s with an outage that is longer by the pause, or nil if no price of the pause applies against the judge.
+func (s scenario) withPauseAsOutage(judge string) scenario {
 	chosen, err := s.setup()
-	if err != nil || !slices.ContainsFunc(pausePrices, func(p pausePrice) bool { return s.hasAll(p.knobs) }) {
+	applies := func(p pausePrice) bool { return s.hasAll(p.knobs) && slices.Contains(p.judges, judge) }
+	if err != nil || !slices.ContainsFunc(pausePrices, applies) {
 		return nil
 	}
 	longer := maps.Clone(s)
-	longer["outage"] = (chosen.outage + min(chosen.expiry, 30*time.Second) + time.Second).String()
+	longer["outage"] = (chosen.outage + chosen.pauses()).String()
 	return longer
+}
+
+// pauses returns for how long calls can pause after the replacement of the server.
+func (s *setup) pauses() time.Duration {
+	long := min(s.expiry, 30*time.Second) + time.Second
+	switch {
+	case s.restart == withData:
+		return min(shortPause, s.expiry)
+	case s.restart == failover && s.api != "Do": // beside the short pause, a call waits for the end of the long one if it has twice that time
+		return min(long, shortPause+s.triesTake()/2)
+	}
+	return long
+}
+
+// triesTake returns how long the tries of the drop-in's Lock take in redsync.
+func (s *setup) triesTake() time.Duration {
+	delay := cmp.Or(s.delay, 150*time.Millisecond)
+	if s.backoff {
+		delay = 150 * time.Millisecond
+	}
+	return time.Duration(cmp.Or(s.tries, 32)-1) * delay
 }

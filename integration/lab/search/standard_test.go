@@ -61,9 +61,6 @@ func newStandard(name string) *standard {
 
 func (std *standard) isRedsync() bool { return std.kind == original }
 
-// lacksPause reports whether the prices of the pause apply against the standard.
-func (std *standard) lacksPause() bool { return std.isRedsync() && !*control }
-
 func (std *standard) String() string {
 	if std.isRedsync() {
 		return std.name
