@@ -11,7 +11,12 @@ import (
 // measurement against both judges, and may affect an ordinary program only if redsync has the same loss.
 //
 // Only the last release has prices, so delete them when you replace the release in .ci/releases.
-var prices = map[string][]allowance{}
+var prices = map[string][]allowance{
+	"0.10.0": {
+		// Measured: 7.4 s instead of 4.5 s, with a leader that is cut off.
+		{twoLeaders, "api= restart=failover drop=leader", margin{1.9, .1}, "does not outwait a holder that is over 2 s late"},
+	},
+}
 
 // A pausePrice accepts what a pause costs in some measures, against a judge that lacks the pause. That depends on the length of the
 // run, so no fixed ceiling is narrow. The ceiling is the judge's own figure if its outage lasts as long as the outage and the pause
