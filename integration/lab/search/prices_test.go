@@ -15,6 +15,9 @@ var prices = map[string][]allowance{
 	"0.10.0": {
 		// Measured: 7.4 s instead of 4.5 s, with a leader that is cut off.
 		{twoLeaders, "api= restart=failover drop=leader", margin{1.9, .1}, "does not outwait a holder that is over 2 s late"},
+
+		// Measured: 2 instead of 1 with a distant server, and 3.4 instead of 1.9 in a stall.
+		{dials, "hold=300ms,0.6x,2.5x,1h servers= stall|busy|rtt=20ms,80ms", margin{1, 1.6}, "The heartbeat can need a connection of its own"},
 	},
 }
 
