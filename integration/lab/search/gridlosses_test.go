@@ -2,10 +2,12 @@ package search
 
 // These are parts of the entries in integration/lab/limits.md.
 const (
-	restartPause = "A client cannot know that the snapshot is complete, so it pauses"
-	youngServer  = "The first calls that can wait take up to 2 s"
-	singleCopy   = "Calls with short deadlines fail more often after a stall or a dead connection"
-	noBooking    = "an expiry above 30 s.** Each handoff between processes then takes two round trips. " +
+	restartPause      = "A client cannot know that the snapshot is complete, so it pauses"
+	youngServer       = "The first calls that can wait take up to 2 s"
+	needlessFailover  = "The calls that can outwait the pause still do so"
+	deadAfterFailover = "the drop-in's `Unlock` can then meet a dead connection"
+	singleCopy        = "Calls with short deadlines fail more often after a stall or a dead connection"
+	noBooking         = "an expiry above 30 s.** Each handoff between processes then takes two round trips. " +
 		"With a server 40 ms away, such a lock finishes about two thirds as many requests as with redsync"
 )
 
@@ -33,5 +35,11 @@ var acceptedLosses = map[string][]acceptedLoss{
 		// These are means over the 20 s of a run. A call with a deadline of 3 s waits only for the last 1.5 s of the short pause.
 		{"/restart/(Lock|Do)/(quiet|busy)", lockWait, 400, youngServer},
 		{"/restart/(Lock|Do)3s/(quiet|busy)", lockWait, 110, youngServer},
+
+		// These calls have too little time for the long pause of their expiry, and make the short one.
+		{"/failover/Do/minute", lockWait, 700, needlessFailover},
+
+		// The client keeps its dead connections for 10 s. Lock, which has waited for most of that time, is faster by 3.7 s.
+		{"rueidis/failover/Lock/(quiet|busy)", unlockWait, 360, deadAfterFailover},
 	},
 }

@@ -80,6 +80,13 @@ func (n *Node) probe(ctx context.Context, req *nodeRequest, u urgency) {
 	}
 }
 
+// hasAnswerSince reports whether a probe that was sent after the given time has an answer.
+func (p *prober) hasAnswerSince(t time.Time) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.answered.After(t)
+}
+
 // searchAt returns the present search. It begins a new one after an answer or a long pause. The caller holds mu.
 func (p *prober) searchAt(now time.Time) *search {
 	if p.search == nil || (p.search.running == 0 && now.Sub(p.next) > UsualQuorumTimeout) {

@@ -189,11 +189,17 @@ func (q *topUpQueue) admits(t *TopUpJob) bool {
 	return q.running == 0 && !pauses
 }
 
-// saturated reports whether the requests under way need all connections of the client.
+// saturated reports whether the requests under way need all connections of the client. A client that shares its connections has
+// only a few spare ones while it suspects those to be dead.
 func (n *Node) saturated() bool {
+	const spares = 4
+	size := int(n.poolSize)
+	if size == 0 && n.prober.hasAnswerSince(time.Now().Add(-UsualQuorumTimeout)) {
+		size = spares
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.poolSize > 0 && n.underWay >= int(n.poolSize)
+	return size > 0 && n.underWay >= size
 }
 
 // roleOf returns the role of t if it runs now. The caller holds mu.
