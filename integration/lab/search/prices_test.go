@@ -77,8 +77,8 @@ func (s *setup) pauses() time.Duration {
 	switch {
 	case s.restart == withData:
 		return min(shortPause, s.expiry)
-	case s.restart == failover && s.api != "Do": // beside the short pause, a call waits for the end of the long one if it has twice that time
-		return min(long, shortPause+s.triesTake()/2)
+	case s.restart == failover && s.api != "Do" && s.triesTake() < 2*long:
+		return min(long, shortPause)
 	}
 	return long
 }

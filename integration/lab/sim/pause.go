@@ -180,6 +180,9 @@ func (l *link) failoverPause(who *identity, until patientUntil, t time.Duration)
 		return 0
 	}
 	length, first, last := overlap+l.client.spec.defaultPause(), met[0].at, met[len(met)-1].at
+	if spec := l.client.spec; spec.dropIn && spec.tries != forever && time.Duration(spec.tries-1)*usualDelay < 2*length {
+		return 0 // the drop-in has only the time of its tries
+	}
 	justUsed := slices.ContainsFunc(l.sightings, func(s sighting) bool {
 		return s.heard && s.id == who.predecessor && s.at < first && last-s.asked < length-slack
 	})

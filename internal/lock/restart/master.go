@@ -43,11 +43,12 @@ func (m *master) pause(c Call, now time.Time) Pause {
 	failover := m.succeeded.Add(overlap + c.Pause)
 	short := m.opened.Add(min(ShortPause, c.Pause))
 	justUsed := m.succeeded.Sub(m.lastUsed) < overlap+c.Pause
+	hasTries := c.TriesTake == 0 || c.TriesTake >= patientShare*(overlap+c.Pause) // with fewer, even the end of the pause fails calls on a busy lock
 	nested := !c.NestedUntil.IsZero()
 	switch {
 	case restart.After(now):
 		return newPause(Restart, restart, now)
-	case c.outwaits(failover, now) && justUsed && !nested:
+	case c.outwaits(failover, now) && justUsed && hasTries && !nested:
 		return newPause(Failover, failover, now)
 	case c.outwaits(short, now) && c.Alone && (!nested || short.Before(c.NestedUntil)):
 		return newPause(NewMaster, short, now)

@@ -44,6 +44,7 @@ const (
 type Call struct {
 	Pause        time.Duration // the expiry of the lock, at most MaxPause; 0 if the call does not look
 	PatientUntil time.Time     // until when the call can wait; zero if it waits for no pause
+	TriesTake    time.Duration // the time of all its tries; 0 if their number is not limited
 	Alone        bool          // the Locker has only one pool, so holders set their keys again in the short pause
 
 	// NestedUntil is zero unless the client holds another lock, which a pause would use up. Until that time, the call makes the

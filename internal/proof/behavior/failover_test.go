@@ -237,3 +237,40 @@ func TestFailoverIsReportedOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestHarmlessFailoverFailsNoCallOfTheDropInOnABusyLock(t *testing.T) {
+	for _, apart := range []time.Duration{150, 125, 110} {
+		runReplicated(t, "", func(w *locktest.World, failOver func()) {
+			time.AfterFunc(time.Second, failOver)
+			var calls sync.WaitGroup
+			var failed atomic.Int32
+			for range 120 {
+				calls.Go(func() {
+					m := w.NewMutex(locktest.DropIn)
+					if m.Lock(w.Context()) != nil {
+						failed.Add(1)
+						return
+					}
+					time.Sleep(100 * time.Millisecond)
+					w.Must(m.Unlock(w.Context()))
+				})
+				time.Sleep(apart * time.Millisecond)
+			}
+			calls.Wait()
+			if got := failed.Load(); got > 0 {
+				w.Errorf("with calls %d ms apart: %d of them have failed", apart, got)
+			}
+		})
+	}
+}
+
+func TestDropInDoesNotWaitForTheEndOfTheLongPause(t *testing.T) {
+	runReplicated(t, "", func(w *locktest.World, failOver func()) {
+		failOver()
+		wantPause(w, locktest.ShortPause, func() { w.Must(w.Lock(locktest.DropIn).Unlock(w.Context())) })
+		for range 100 {
+			time.Sleep(100 * time.Millisecond)
+			w.WantWithin(time.Millisecond, func() { w.Must(w.Lock(locktest.DropIn).Unlock(w.Context())) })
+		}
+	})
+}
