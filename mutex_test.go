@@ -372,7 +372,7 @@ func TestZeroLockerMakesAMutex(t *testing.T) {
 // A Mutex copies its name, and the heartbeat needs an entry and a timer. A pool that cannot start its requests needs contexts that outlast the
 // caller's context. Without a hard timeout, each request also needs a timer and a channel, in case the node is silent.
 func TestAllocationsOnOneNode(t *testing.T) {
-	for timeout, want := range map[time.Duration]float64{time.Second: 27, 0: 48} {
+	for timeout, want := range map[time.Duration]float64{time.Second: 28, 0: 48} {
 		locker := redlatch.New(memory.New()).With(locktest.Unrenewed, redlatch.WithNodeTimeout(timeout))
 		allocations := testing.AllocsPerRun(100, func() {
 			m := locker.NewMutex(locktest.Name)

@@ -37,6 +37,13 @@ func (c *client) Idle() int {
 	return c.dead + c.idle
 }
 
+// mostBusy returns how many connections have been busy at a time.
+func (c *client) mostBusy() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.peak
+}
+
 // drop leaves the client with n idle connections, which are all dead.
 func (c *client) drop(n int) {
 	synctest.Wait()
@@ -177,8 +184,8 @@ func TestProbesLeaveConnectionsToTheProgram(t *testing.T) {
 			}
 			calls.Wait()
 			synctest.Wait()
-			if c.peak > test.most {
-				w.Errorf("%+v: %d connections were busy", test, c.peak)
+			if peak := c.mostBusy(); peak > test.most {
+				w.Errorf("%+v: %d connections were busy", test, peak)
 			}
 		})
 	}
@@ -198,8 +205,8 @@ func TestProbesDoNotExhaustASmallPool(t *testing.T) {
 			}
 			all.Wait()
 			synctest.Wait()
-			if c.peak > calls+1 {
-				w.Errorf("%d connections were busy for %d calls", c.peak, calls)
+			if peak := c.mostBusy(); peak > calls+1 {
+				w.Errorf("%d connections were busy for %d calls", peak, calls)
 			}
 		})
 	}
@@ -233,8 +240,8 @@ func TestStallClosesNoConnection(t *testing.T) {
 			stall(w, 2900*time.Millisecond)
 			w.Must(redlatch.New(c).With(locktest.Unrenewed).NewMutex(locktest.Name).TryLock(w.Context()))
 			synctest.Wait()
-			if c.idle < idle || c.idle > idle+4 {
-				w.Errorf("the client has %d connections, want its %d and at most four more", c.idle, idle)
+			if got := c.Idle(); got < idle || got > idle+4 {
+				w.Errorf("the client has %d connections, want its %d and at most four more", got, idle)
 			}
 		})
 	}
