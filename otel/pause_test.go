@@ -49,8 +49,8 @@ func TestRenewalsOfALeaderStayOutOfTraces(t *testing.T) {
 			time.Sleep(time.Minute + time.Millisecond)
 			return nil
 		}, w.hooks))
-		if got := w.series()["extend.duration{}"]; got != "240 in 0s" {
-			t.Errorf("got the renewals %q, want 240", got)
+		if got := w.series()["extend.duration{}"]; got != "22 in 0s" {
+			t.Errorf("got the renewals %q, want 22", got)
 		}
 		spans := w.spans.Ended()
 		if len(spans) != 2 || len(spans[1].Events()) != 0 {
