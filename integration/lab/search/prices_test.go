@@ -16,10 +16,16 @@ var prices = map[string][]allowance{
 		// Measured: 7.4 s instead of 4.5 s, with a leader that is cut off.
 		{twoLeaders, "api= restart=failover drop=leader", margin{1.9, .1}, "does not outwait a holder that is over 2 s late"},
 
-		// Measured: 2 instead of 1 with a distant server, and 3.4 instead of 1.9 in a stall.
-		{dials, "hold=300ms,0.6x,2.5x,1h servers= stall|busy|rtt=20ms,80ms", margin{1, 1.6}, "The heartbeat can need a connection of its own"},
+		// Measured: 2 instead of 1 with a distant server, 3.4 instead of 1.9 in a stall, and 4.8 instead of 2 if a busy server fails over.
+		{dials, slowHeartbeat, margin{1.8, 1.6}, ownConnection},
+		{connections, slowHeartbeat, margin{1, 1.5}, ownConnection},
 	},
 }
+
+const (
+	slowHeartbeat = "hold=300ms,0.6x,2.5x,1h|unlock=expiry servers= stall|busy|rtt=20ms,80ms"
+	ownConnection = "The heartbeat can need a connection of its own"
+)
 
 // A pausePrice accepts what a pause costs in some measures, against a judge that lacks the pause. That depends on the length of the
 // run, so no fixed ceiling is narrow. The ceiling is the judge's own figure if its outage lasts as long as the outage and the pause

@@ -125,8 +125,8 @@ func TestExtendAcquiresAnExpiredLock(t *testing.T) {
 			}
 
 			synctest.Wait()
-			for _, node := range w.nodes {
-				node.Clear()
+			for _, node := range w.nodes { // after a restart, the holder would try to set a stand-in
+				node.Ask(w.Context(), protocol.Request{Op: protocol.Release, Name: name, Value: m.Value()})
 			}
 			w.take(w.all()...)
 			w.faulty[0].ClearRequests()
