@@ -5,15 +5,12 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/traits"
 )
 
-const (
-	// MaxSpares limits the spare connections on which callers wait at a time.
-	MaxSpares = 4
-
-	// spareLasts is how long the spare connections stay open after the latest command.
-	spareLasts = time.Second
-)
+// spareLasts is how long the spare connections stay open after the latest command.
+const spareLasts = time.Second
 
 // Spares counts the connections that a client opens only because its shared connections are silent, and closes them
 // afterwards. The zero value is ready for use, and is safe for concurrent use.
@@ -29,7 +26,7 @@ type Spares struct {
 // Take waits until a command may use a spare connection. It returns false if ctx ends first. Otherwise, the caller must
 // call Free once.
 func (s *Spares) Take(ctx context.Context) bool {
-	s.once.Do(func() { s.slots = make(chan struct{}, MaxSpares) })
+	s.once.Do(func() { s.slots = make(chan struct{}, traits.MaxSpares) })
 	select {
 	case s.slots <- struct{}{}:
 	case <-ctx.Done():

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/traits"
 )
 
 // The limit applies to all pools of a client together.
@@ -41,8 +41,8 @@ func TestDetoursUseFewConnectionsAndCloseThem(t *testing.T) {
 		time.Sleep(time.Minute)
 		mu.Lock()
 		defer mu.Unlock()
-		if dialled != driver.MaxSpares || idle != 0 {
-			t.Errorf("%d of %d connections are open, want 0 of %d", idle, dialled, driver.MaxSpares)
+		if dialled != traits.MaxSpares || idle != 0 {
+			t.Errorf("%d of %d connections are open, want 0 of %d", idle, dialled, traits.MaxSpares)
 		}
 	})
 }

@@ -94,7 +94,6 @@ func (l *Lease) extendStandIn(start time.Time) *Failure {
 	case l.standIn == nil || l.stage == released:
 		return nil
 	case l.lock.CountsRestoredKeys() && !l.expired(start): // the extension itself would have set the key, and succeeded
-		l.standIn = nil
 		return nil
 	}
 	l.wanted = start

@@ -27,10 +27,10 @@ type serverPause struct {
 	givesUp time.Time
 }
 
-// patience returns [restart.Call.PatientUntil] for a try that begins now. If the tries of a call suffice for the short pause, it
-// makes that pause even after it has used most of them, because its last try waits for the end of a pause.
+// patience returns [restart.Call.PatientUntil] for a try that begins now. If all the tries of a call take twice the short pause,
+// it makes that pause however few of them are left. Its last try waits for the end of the pause.
 //
-// Exclusion: the call that has waited longest is the first to ask a new master.
+// Exclusion: the call that has waited longest has the fewest tries left, and is the first to ask a new master.
 func (c *call) patience() time.Time {
 	const needs = 2 * restart.ShortPause
 	if c.triesTake < needs {

@@ -37,7 +37,7 @@ type Node struct {
 
 	reporter reporter
 
-	topUps map[*TopUpJob]struct{} // those that are not over; guarded by topUpQueue.mu
+	topUps map[*TopUpJob]struct{} // those that Close must end; guarded by topUpQueue.mu
 	closed bool                   // see CloseTopUps; guarded by topUpQueue.mu
 
 	background *tasks.Group

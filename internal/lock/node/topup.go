@@ -7,7 +7,7 @@ import (
 )
 
 // A top-up sets or lengthens the key of a lock on a server that has missed a request. This file decides when each top-up runs,
-// and package round sends the requests. Package lease uses the same queue to examine and set keys after a change of master.
+// and package round sends the requests.
 //
 // The top-ups of a client wait in one queue. The first one runs alone, as a scout, and the others follow once the scout has
 // found that the server works. A dead server therefore receives about one request a second, however many locks are held.
@@ -80,22 +80,10 @@ type topUpQueue struct {
 
 // TopUp begins a top-up after the given delay. It runs as one of at most limit attempts. TopUp does not block.
 func (n *Node) TopUp(delay time.Duration, limit int, attempt Attempt) *TopUpJob {
-	return n.beginJob(&TopUpJob{node: n, attempt: attempt, limit: limit}, delay)
-}
-
-// Examine is like TopUp for a key that probably exists. Each simultaneous attempt can leave a connection in the pool, so the
-// attempts overlap only while the queue would otherwise take longer than examineWithin, and while no renewal needs their connections.
-func (n *Node) Examine(attempt Attempt) *TopUpJob {
-	return n.beginJob(&TopUpJob{node: n, attempt: attempt, limit: n.TopUps(), sparing: true}, 0)
-}
-
-const examineWithin = 50 * time.Millisecond
-
-// beginJob makes t due after the given delay, and returns it.
-func (n *Node) beginJob(t *TopUpJob, delay time.Duration) *TopUpJob {
 	q := &n.topUpQueue
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	t := &TopUpJob{node: n, attempt: attempt, limit: limit}
 	if n.topUps == nil {
 		n.topUps = make(map[*TopUpJob]struct{})
 	}
@@ -182,24 +170,10 @@ func (q *topUpQueue) dispatch() {
 // admits reports whether t may run now. The caller holds mu.
 func (q *topUpQueue) admits(t *TopUpJob) bool {
 	if q.works {
-		suffice := time.Duration(q.due.Len())*t.node.Latency() < time.Duration(q.running)*examineWithin
-		return q.running < t.limit && !(t.sparing && (suffice || q.running > 0 && t.node.saturated()))
+		return q.running < t.limit && !(t.sparing && q.suffices(t.node))
 	}
 	pauses := time.Now().Before(q.resume) && !t.last
 	return q.running == 0 && !pauses
-}
-
-// saturated reports whether the requests under way need all connections of the client. A client that shares its connections has
-// only a few spare ones while it suspects those to be dead.
-func (n *Node) saturated() bool {
-	const spares = 4
-	size := int(n.poolSize)
-	if size == 0 && n.prober.hasAnswerSince(time.Now().Add(-UsualQuorumTimeout)) {
-		size = spares
-	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return size > 0 && n.underWay >= size
 }
 
 // roleOf returns the role of t if it runs now. The caller holds mu.

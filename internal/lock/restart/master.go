@@ -43,7 +43,9 @@ func (m *master) pause(c Call, now time.Time) Pause {
 	failover := m.succeeded.Add(overlap + c.Pause)
 	short := m.opened.Add(min(ShortPause, c.Pause))
 	justUsed := m.succeeded.Sub(m.lastUsed) < overlap+c.Pause
-	hasTries := c.TriesTake == 0 || c.TriesTake >= patientShare*(overlap+c.Pause) // with fewer, even the end of the pause fails calls on a busy lock
+
+	// A call with few tries skips even the end of the long pause, because it needs those tries for its turn on a busy lock.
+	hasTries := c.TriesTake == 0 || c.TriesTake >= patientShare*(overlap+c.Pause)
 	nested := !c.NestedUntil.IsZero()
 	switch {
 	case restart.After(now):
@@ -71,10 +73,13 @@ func (w *Watch) meet(s Sighting) *master {
 		m.opened = s.At // the address may have led elsewhere until now
 	}
 
+	// If a hook may have renamed the lock, an older server with the same name may be the shard of another tenant.
+	mayBeShard := s.Renames && !witnessed
+
 	switch {
 	case old != nil && old.run == m.run && s.Origin.Predecessor == "": // it has only created or freed its replication backlog
 		m.opened = old.opened
-	case old != nil && (old.wasCopied(s.Origin, started) || s.Renames && !witnessed): // the latter may be another tenant's shard
+	case old != nil && (old.wasCopied(s.Origin, started) || mayBeShard):
 		m.succeeded, m.lastUsed = s.At, old.seen
 	case old != nil && old.seen.After(started): // a replacement, which lacks all that the old master has granted beside it
 		m.restarted = started

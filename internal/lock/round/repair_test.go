@@ -240,18 +240,23 @@ func TestSetNXOnExtendOnlyWhileHeld(t *testing.T) {
 }
 
 // With WithValue, a mutex can extend the lock of another mutex. After the first Extend, WithSetNXOnExtend also applies
-// to this lock.
+// to this lock. The first mutex either sets no stand-in, or one with the value of the lock.
 func TestSetNXOnExtendWithValue(t *testing.T) {
-	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
-		m := w.NewMutex(locktest.WithSetNXOnExtend(), redlatch.WithValue(w.Lock().Value()))
-		w.Must(m.Extend(w.Context()))
-		time.Sleep(time.Second)
-		for _, node := range w.Nodes {
-			node.Clear()
+	for _, first := range []redlatch.Option{locktest.NoPause, locktest.WithSetNXOnExtend()} {
+		for _, after := range []time.Duration{0, time.Second} {
+			locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
+				m := w.NewMutex(locktest.WithSetNXOnExtend(), redlatch.WithValue(w.Lock(first).Value()))
+				w.Must(m.Extend(w.Context()))
+				time.Sleep(time.Second)
+				for _, node := range w.Nodes {
+					node.Clear()
+				}
+				time.Sleep(after)
+				w.Must(m.Extend(w.Context()))
+				w.Must(locktest.Valid(m))
+			})
 		}
-		w.Must(m.Extend(w.Context()))
-		w.Must(locktest.Valid(m))
-	})
+	}
 }
 
 // If Unlock is called while Extend sets the key again, the lock is released.

@@ -29,6 +29,17 @@ func (c *Claim) Restore(ctx context.Context, n *node.Node, q *request.Spec, star
 	return a, err
 }
 
+// restoreOrExtend is like Restore, but repeats the extension q if the key exists again. The heartbeat may have set that key with the
+// value of the lock.
+func (c *Claim) restoreOrExtend(ctx context.Context, n *node.Node, q *request.Spec, start time.Time) (protocol.Answer, error) {
+	a, err := c.Restore(ctx, n, q, start)
+	if a.State != protocol.Other {
+		return a, err
+	}
+	again := q.Repetition(start, false)
+	return c.sendAndRecord(ctx, n, 0, &again, c)
+}
+
 // repair runs fix after all earlier commands in the lane of node i, whose key is missing or too short, or whose wait queue still
 // contains the holder. The node does not count toward the quorum of r, but it can count the next time the lock is extended.
 func (r *Round) repair(i int, fix func()) {

@@ -2,6 +2,8 @@ package behavior_test
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -146,6 +148,41 @@ func TestStandInFollowsALongOutage(t *testing.T) {
 	})
 }
 
+func TestStandInsOutlastClose(t *testing.T) {
+	const locks = 100
+	for _, closesFirst := range []bool{true, false} {
+		locktest.Run(t, 1, func(w *locktest.World) {
+			stop := make(chan struct{})
+			var running sync.WaitGroup
+			for i := range locks {
+				running.Go(func() {
+					work := func(context.Context) error { <-stop; return nil }
+					w.WantErr(w.Locker.Do(w.Context(), fmt.Sprint("lock ", i), work), redlatch.ErrLost)
+				})
+			}
+			steps := []func(){
+				func() { running.Go(func() { w.Must(w.Locker.Close(w.Context())) }) },
+				func() { w.LoseData(w.Nodes) },
+			}
+			if !closesFirst {
+				slices.Reverse(steps)
+			}
+			for _, step := range steps {
+				time.Sleep(time.Second)
+				step()
+			}
+
+			time.Sleep(3 * locktest.Expiry)
+			if got := len(w.Nodes[0].Keys()); got != locks {
+				w.Errorf("got %d stand-ins, want %d", got, locks)
+			}
+			close(stop)
+			running.Wait()
+			w.WantNoKeys()
+		})
+	}
+}
+
 func TestStandInHidesNoRivalThatWasFaster(t *testing.T) {
 	for _, stays := range []time.Duration{0, 3 * time.Second} {
 		locktest.Run(t, 1, func(w *locktest.World) {
@@ -226,6 +263,22 @@ func TestSetNXOnExtendGoesOnUnderItsStandIn(t *testing.T) {
 		w.Must(m.Unlock(w.Context()))
 		w.WantNoKeys()
 	})
+}
+
+func TestSetNXOnExtendOverlapsWithItsStandIn(t *testing.T) {
+	for at := time.Duration(0); at < time.Second; at += 30 * time.Millisecond {
+		locktest.Run(t, 1, func(w *locktest.World) {
+			time.Sleep(200 * time.Millisecond) // outside the gaps of the drop-in
+			m := w.Lock(locktest.WithSetNXOnExtend())
+			w.LoseData(w.Nodes)
+			w.Faulty[0].Delay(50*time.Millisecond, 50*time.Millisecond)
+			time.Sleep(at)
+			w.Must(m.Extend(w.Context()))
+			wantKeptOut(w, time.Second)
+			w.Must(m.Unlock(w.Context()))
+			w.WantNoKeys()
+		})
+	}
 }
 
 func TestWhichLocksStayLost(t *testing.T) {
