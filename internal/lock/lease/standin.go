@@ -37,7 +37,11 @@ func (w *ward) defend(a protocol.Answer) (node.Progress, time.Duration) {
 	defer close(done)
 
 	q = q.Of(s.Value())
-	set, err := s.claim.Restore(context.WithoutCancel(w.ctx), w.node, &q, time.Now())
+	claim := &s.claim
+	if w.keepsValue && w.lease.Holds() { // an extension can end s meanwhile, so the lock itself must undo a late key
+		claim = &w.lease.claim
+	}
+	set, err := claim.Restore(context.WithoutCancel(w.ctx), w.node, &q, time.Now())
 	if err != nil {
 		return node.Failed, 0
 	}
@@ -83,6 +87,13 @@ func (l *Lease) currentStandIn() *standIn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.standIn
+}
+
+// extendedSince reports whether a quorum has confirmed an extension of l after the given time.
+func (l *Lease) extendedSince(t time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.answered.After(t)
 }
 
 // extendStandIn returns the loss of a lock that has a stand-in, or else nil. An extension that begins at start shows that the work

@@ -187,6 +187,7 @@ func (w *ward) examine(node.Role) (node.Progress, time.Duration) {
 	if w.Over() {
 		return node.Obsolete, 0
 	}
+	asked := w.lease.now()
 	known := w.master() // read first, because an overlapping attempt can set the key on a new master meanwhile
 
 	// Exclusion: a new master may have missed the latest extension, so that its key would expire during the work.
@@ -203,6 +204,8 @@ func (w *ward) examine(node.Role) (node.Progress, time.Duration) {
 		w.lease.Unwatch()
 		w.stopWork(lossOf(a.State, 0))
 		return node.Complete, 0
+	case w.keepsValue && w.lease.extendedSince(asked): // that extension has set the key
+		return node.Occupied, 0
 	default:
 		return w.defend(a)
 	}

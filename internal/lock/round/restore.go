@@ -40,6 +40,16 @@ func (c *Claim) restoreOrExtend(ctx context.Context, n *node.Node, q *request.Sp
 	return c.sendAndRecord(ctx, n, 0, &again, c)
 }
 
+// restoreOrExtend is like [Claim.restoreOrExtend], in the lane of node i.
+func (t laneTask) restoreOrExtend(i int) (protocol.Answer, error) {
+	a, err := t.restore(i)
+	if a.State != protocol.Other || !t.nodes.All[i].Only {
+		return a, err
+	}
+	a, err = t.claim.sendAndRecord(t.ctx, t.nodes.All[i], i, t.request, t.Round)
+	return a, t.recordAnswer(i, t.request, a, err)
+}
+
 // repair runs fix after all earlier commands in the lane of node i, whose key is missing or too short, or whose wait queue still
 // contains the holder. The node does not count toward the quorum of r, but it can count the next time the lock is extended.
 func (r *Round) repair(i int, fix func()) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -267,7 +268,7 @@ func TestSetNXOnExtendGoesOnUnderItsStandIn(t *testing.T) {
 
 func TestSetNXOnExtendOverlapsWithItsStandIn(t *testing.T) {
 	for at := time.Duration(0); at < time.Second; at += 30 * time.Millisecond {
-		locktest.Run(t, 1, func(w *locktest.World) {
+		play := func(w *locktest.World) {
 			time.Sleep(200 * time.Millisecond) // outside the gaps of the drop-in
 			m := w.Lock(locktest.WithSetNXOnExtend())
 			w.LoseData(w.Nodes)
@@ -277,7 +278,39 @@ func TestSetNXOnExtendOverlapsWithItsStandIn(t *testing.T) {
 			wantKeptOut(w, time.Second)
 			w.Must(m.Unlock(w.Context()))
 			w.WantNoKeys()
-		})
+		}
+		locktest.Run(t, 1, play)
+		locktest.RunUnbounded(t, 1, play)
+	}
+}
+
+// The requests after the acquire are the heartbeat, the examination, and the one that sets the stand-in.
+func TestSetNXOnExtendOvertakesItsStandIn(t *testing.T) {
+	const examination, setting = 3, 4
+	for _, works := range []time.Duration{0, time.Second} {
+		for _, slow := range []int32{examination, setting} {
+			locktest.Run(t, 1, func(w *locktest.World) {
+				var requests atomic.Int32
+				w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+					if requests.Add(1) == slow {
+						if slow == setting {
+							time.Sleep(100 * time.Millisecond)
+						}
+						defer time.Sleep(100 * time.Millisecond)
+					}
+					return w.Nodes[0].Ask(ctx, req)
+				}))
+				time.Sleep(200 * time.Millisecond) // outside the gaps of the drop-in
+				m := w.Lock(locktest.WithSetNXOnExtend())
+				w.LoseData(w.Nodes)
+				time.Sleep(defended)
+				w.Must(m.Extend(w.Context()))
+				time.Sleep(works)
+				w.Must(m.Unlock(w.Context()))
+				time.Sleep(time.Second)
+				w.WantNoKeys()
+			})
+		}
 	}
 }
 
