@@ -98,9 +98,10 @@ func readLayout(sharding, options reflect.Value) ringLayout {
 	}
 	var names []string
 	l.clients = make(map[string]reflect.Value)
-	for name, shard := range exposed(shards).Seq2() {
-		names = append(names, name.String())
-		l.clients[name.String()] = shard.Elem().FieldByName("Client")
+	for shard := exposed(shards).MapRange(); shard.Next(); { // Seq2 would add reflect.MakeFunc to each program
+		name := shard.Key().String()
+		names = append(names, name)
+		l.clients[name] = shard.Value().Elem().FieldByName("Client")
 	}
 	l.home = options.FieldByName("NewConsistentHash").Call([]reflect.Value{reflect.ValueOf(names)})[0].Interface().(ringHash)
 	return l

@@ -2,7 +2,8 @@ package protocol
 
 import (
 	"errors"
-	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/message"
@@ -38,11 +39,13 @@ func (q quarantineLeft) Word(s message.Style) string {
 // other error unchanged.
 func quarantined(err error) error {
 	var reply *ServerError
-	var left int64 // in milliseconds
 	if !errors.As(err, &reply) {
 		return err
 	}
-	if _, other := fmt.Sscanf(reply.Message, "QUARANTINE no lock is granted for another %d ms", &left); other != nil {
+	rest, found := strings.CutPrefix(reply.Message, "QUARANTINE no lock is granted for another ")
+	number, _, _ := strings.Cut(rest, " ms")
+	left, other := strconv.ParseInt(number, 10, 64) // fmt.Sscanf would add its scanner to each program
+	if !found || other != nil {
 		return err
 	}
 	return Quarantined(time.Duration(left) * time.Millisecond)
