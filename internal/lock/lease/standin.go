@@ -89,6 +89,15 @@ func (l *Lease) currentStandIn() *standIn {
 	return l.standIn
 }
 
+// standInLoss returns the loss of a lock that has a stand-in, or else nil. It must be called after a request that may have taken the
+// stand-in for the key of another client.
+func (l *Lease) standInLoss() *Failure {
+	if s := l.currentStandIn(); s != nil {
+		return s.loss
+	}
+	return nil
+}
+
 // extendedSince reports whether a quorum has confirmed an extension of l after the given time.
 func (l *Lease) extendedSince(t time.Time) bool {
 	l.mu.Lock()

@@ -2,6 +2,7 @@ package behavior_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 )
@@ -240,6 +242,25 @@ func TestExtensionThatFindsTheLossProlongsTheStandIn(t *testing.T) {
 		time.Sleep(time.Millisecond)
 		wantKeptOut(w, locktest.Expiry-time.Second)
 	})
+}
+
+func TestOwnStandInIsNoOtherClient(t *testing.T) {
+	for at := time.Duration(0); at < time.Second; at += 50 * time.Millisecond {
+		for _, ask := range []func(*redlatch.Mutex) error{locktest.Valid, func(m *redlatch.Mutex) error { return m.Extend(context.Background()) }} {
+			locktest.Run(t, 1, func(w *locktest.World) {
+				m := w.Lock()
+				w.LoseData(w.Nodes)
+				time.Sleep(at)
+				w.Faulty[0].Delay(300*time.Millisecond, 0)
+				time.AfterFunc(time.Millisecond, func() { w.Faulty[0].Delay(0, 0) }) // the stand-in overtakes the request
+				err := ask(m)
+				w.WantErr(err, redlatch.ErrLost)
+				if errors.Is(err, dropin.ErrOther) {
+					w.Errorf("after %v: got %v, although the lock has no rival", at, err)
+				}
+			})
+		}
+	}
 }
 
 func TestSharedMutexWaitsForTheStandInOfItsOtherGoroutine(t *testing.T) {

@@ -318,6 +318,7 @@ func TestLostLockIsTaken(t *testing.T) {
 		expired bool
 	}{
 		{"no key is left", 1, forget(0), "taken[0]", true},
+		{"only its stand-in is left", 1, func(w *world) { forget(0)(w); time.Sleep(time.Second) }, "taken[0]", true},
 		{"no key is left on three nodes", 3, forget(0, 1, 2), "taken[0 1 2]", true},
 		{"a quorum has no key", 3, forget(0, 2), "taken[0 2]", true},
 		{"half of the nodes have no key", 2, forget(1), "node taken 1", true},
