@@ -412,6 +412,11 @@ func (c *client) call(ctx context.Context, m *mutex, value string, op history.Op
 	}
 	c.world.mu.Unlock()
 	err := method(ctx)
+	if op == history.Extend && err == nil {
+		c.world.mu.Lock()
+		t.extended = c.world.now()
+		c.world.mu.Unlock()
+	}
 	c.finish(ctx, m, history.Call{Value: value, Op: op, OK: err == nil, Start: start}, err)
 	return err
 }

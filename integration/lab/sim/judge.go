@@ -72,6 +72,7 @@ type try struct {
 	extendsSent     []time.Duration // when each request to extend the lock was sent
 	rounds          []round         // in the order in which they began
 	extendCalled    time.Duration   // when the program last asked for an extension
+	extended        time.Duration   // when Extend last returned nil
 	unlocked        bool
 	unlockedByOther bool      // a worker other than the owner has called Unlock
 	function        *function // the function that runs while the lock is held; nil if there is none

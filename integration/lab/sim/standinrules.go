@@ -125,18 +125,18 @@ func (j *judge) checkStandInReleased(node int, value string, at time.Duration) {
 }
 
 // owesLoss reports whether the call fails although a node may have a key with the value of t, because the lock has a stand-in.
-// With WithSetNXOnExtend, an extension turns the stand-in into the lock.
+// With WithSetNXOnExtend, a successful extension turns the stand-in into the lock.
 func (j *judge) owesLoss(t *try, call history.Call) bool {
 	c := t.mutex.client
 	s := c.standIns.forLock(t.value)
-	return s != nil && !(c.spec.setNX && (call.Op != history.Unlock || t.extendCalled > s.since))
+	return s != nil && !(c.spec.setNX && (call.Op == history.Extend || t.extended > s.since))
 }
 
-// checkLossReported checks that no Extend or Unlock succeeds after the lock of t has got a stand-in.
+// checkLossReported checks that no Extend, Valid or Unlock succeeds after the lock of t has got a stand-in.
 func (j *judge) checkLossReported(t *try, call history.Call) {
 	c := t.mutex.client
 	s := c.standIns.forLock(t.value)
-	reports := call.Op == history.Extend || call.Op == history.Unlock && t.unlockCalls == 1
+	reports := call.Op == history.Extend || call.Op == history.Valid || call.Op == history.Unlock && t.unlockCalls == 1
 	if reports && call.OK && j.owesLoss(t, call) && s.since < call.Start {
 		j.report(ruleStandIn, "%s's %s of %s succeeded, although the lock has had a stand-in since %v", c.name, call.Op, t.value, s.since)
 	}

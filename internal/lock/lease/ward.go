@@ -229,6 +229,9 @@ func (w *ward) follow(server string) {
 	w.lease.mu.Lock()
 	defer w.lease.mu.Unlock()
 	w.server = server
+	if w.node.Only {
+		w.lease.server = server
+	}
 	if !w.lease.unwatched {
 		w.node.Heartbeat.Add(&w.entry, server)
 	}

@@ -150,6 +150,10 @@ type Owner interface {
 	// Valid reports whether the lock is still valid. It returns false if the expiry is unknown.
 	Valid() bool
 
+	// HasNewMaster asks the only node whether another master has taken the place of the one that had the key. It returns false
+	// if that is unknown.
+	HasNewMaster(ctx context.Context) bool
+
 	// Observe receives the result of op on node i. The error is nil if the node has served the request.
 	Observe(ctx context.Context, i int, op protocol.Op, err error)
 }

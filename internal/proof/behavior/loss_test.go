@@ -154,7 +154,34 @@ func TestLeaderStandsAgainOnlyIfItFailsAfterALoss(t *testing.T) {
 	}
 }
 
-// A restart also breaks the connections, so the release is sent twice, and cannot prove the loss.
+// A release that was sent twice finds no key, whether its first copy has deleted that key, or a restart has lost it.
+func TestResentReleaseHidesNoRestart(t *testing.T) {
+	for _, restarts := range []bool{true, false} {
+		for _, options := range [][]redlatch.Option{nil, {locktest.DropIn}, {redlatch.WithShared()}, {redlatch.WithPermits(3)}, {redlatch.WithExpiry(time.Hour)}} {
+			locktest.Run(t, 1, func(w *locktest.World) {
+				w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+					if req.Op == protocol.Release {
+						w.Nodes[0].Ask(ctx, req)
+					}
+					a, err := w.Nodes[0].Ask(ctx, req)
+					a.Resent = req.Op == protocol.Release
+					return a, err
+				}))
+				held, err := w.Locker.Hold(w.Context(), locktest.Name, options...)
+				w.Must(err)
+				if restarts {
+					w.LoseData(w.Nodes)
+					w.WantErr(held.Release(), redlatch.ErrLost)
+				} else {
+					w.Must(held.Release())
+				}
+				time.Sleep(time.Minute) // pending releases end
+			})
+		}
+	}
+}
+
+// A release that was sent twice may prove no loss, but a leader that finds a rival stands again.
 func TestLeaderStandsAgainAfterARestart(t *testing.T) {
 	for _, rival := range []bool{true, false} {
 		locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {

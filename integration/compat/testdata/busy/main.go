@@ -2,7 +2,7 @@
 // with the last release too.
 //
 // After each turn, it prints "kept" or "lost", and when the work began and ended, in nanoseconds since 1970. After a line on its
-// standard input, its next turn prints "staying", and lasts until another line.
+// standard input, its next turn prints "staying", and lasts until another line and the loss of its lock.
 package main
 
 import (
@@ -37,12 +37,13 @@ func main() {
 
 func takeTurn(locker *redlatch.Locker, lines <-chan string) {
 	var began, ended time.Time
-	err := locker.Do(context.Background(), "job", func(context.Context) error {
+	err := locker.Do(context.Background(), "job", func(ctx context.Context) error {
 		began = time.Now()
 		select {
 		case <-lines:
 			fmt.Println("staying")
 			<-lines
+			<-ctx.Done() // the last release takes a release that it has sent twice for a success
 		case <-time.After(workTime):
 		}
 		ended = time.Now()
