@@ -154,20 +154,26 @@ func TestLeaderStandsAgainOnlyIfItFailsAfterALoss(t *testing.T) {
 	}
 }
 
+// resending returns a Locker whose client sends each release twice, and then calls resent.
+func resending(w *locktest.World, resent func()) *redlatch.Locker {
+	return redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+		if req.Op != protocol.Release {
+			return w.Faulty[0].Ask(ctx, req)
+		}
+		w.Faulty[0].Ask(ctx, req)
+		a, err := w.Faulty[0].Ask(ctx, req)
+		a.Resent = true
+		resent()
+		return a, err
+	}))
+}
+
 // A release that was sent twice finds no key, whether its first copy has deleted that key, or a restart has lost it.
 func TestResentReleaseHidesNoRestart(t *testing.T) {
 	for _, restarts := range []bool{true, false} {
 		for _, options := range [][]redlatch.Option{nil, {locktest.DropIn}, {redlatch.WithShared()}, {redlatch.WithPermits(3)}, {redlatch.WithExpiry(time.Hour)}} {
 			locktest.Run(t, 1, func(w *locktest.World) {
-				w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
-					if req.Op == protocol.Release {
-						w.Nodes[0].Ask(ctx, req)
-					}
-					a, err := w.Nodes[0].Ask(ctx, req)
-					a.Resent = req.Op == protocol.Release
-					return a, err
-				}))
-				held, err := w.Locker.Hold(w.Context(), locktest.Name, options...)
+				held, err := resending(w, func() {}).Hold(w.Context(), locktest.Name, options...)
 				w.Must(err)
 				if restarts {
 					w.LoseData(w.Nodes)
@@ -179,6 +185,28 @@ func TestResentReleaseHidesNoRestart(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestResentReleaseHidesNoRestartAfterACancellation(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		m := resending(w, func() {}).NewMutex(locktest.Name)
+		w.Must(m.Lock(w.Context()))
+		w.LoseData(w.Nodes)
+		w.Faulty[0].Delay(time.Millisecond, time.Millisecond)
+		ctx, cancel := context.WithCancel(w.Context())
+		cancel()
+		w.WantErr(m.Unlock(ctx), redlatch.ErrLost)
+	})
+}
+
+func TestResentReleaseWaitsBrieflyForTheMaster(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		held, err := resending(w, func() { w.Faulty[0].Delay(time.Minute, 0) }).Hold(w.Context(), locktest.Name)
+		w.Must(err)
+		w.WantWithin(time.Second, func() { w.Must(held.Release()) })
+		w.Faulty[0].Delay(0, 0)
+		time.Sleep(2 * time.Minute) // the slow requests end
+	})
 }
 
 // A release that was sent twice may prove no loss, but a leader that finds a rival stands again.
