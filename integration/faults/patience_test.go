@@ -199,7 +199,7 @@ func holdThrough(t *testing.T, s *servers.Server, l *redlatch.Locker, lock strin
 	}
 	exists, err := redis.Bool(s.Do("EXISTS", lock))
 	if exists {
-		t.Error("the key exists after the release")
+		return errors.New("the key exists after the release") // Do does not report a release that has timed out
 	}
 	return err
 }
