@@ -52,7 +52,7 @@ const tryPatience = 5 * time.Second
 
 // outwaitsFrom returns from when the rest of a pause with the given end may be at most half of the call's time.
 func (u patientUntil) outwaitsFrom(end time.Duration) time.Duration {
-	return end - max(u.latest-end, min(tryPatience/2, u.eachTryUntil-end))
+	return max(0, end-max(u.latest-end, min(tryPatience/2, u.eachTryUntil-end))) // without the bound, the slack could overflow
 }
 
 // beginLock records until when the worker's next call for the lock can wait. The caller must not hold the world's mu.
