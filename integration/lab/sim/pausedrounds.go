@@ -61,7 +61,8 @@ func (l *link) roundOf(req protocol.Request) time.Duration {
 	case !c.mayHavePaused():
 	case !r.asked.Has(l.node) && r.released == 0: // a round can ask a silent node later than the others
 	case r.asksAgain(l.node):
-	case r.released.Has(l.node), now > r.start && now > l.lastEnded && req.FirstSent.IsZero(): // a lane sends when a request ends
+	case len(c.links) == 1 && r.taken != 0 && req.FirstSent.IsZero(), // a retry can be overdue when the try after a pause ends
+		r.released.Has(l.node), now > r.start && now > l.lastEnded && req.FirstSent.IsZero(): // a lane sends when a request ends
 		*r = repetition{number: r.number + 1, start: now}
 	}
 	r.asked = r.asked.With(l.node)
