@@ -130,7 +130,9 @@ func (l *Lease) releaseStandIn(ctx context.Context, s *standIn, e Ending, handOv
 	s.lease.until = until // the call waits for a silent server no longer than without a stand-in
 	s.lease.mu.Unlock()
 	// A release that overtakes the key is repeated in the background, but the program may exit before that.
-	chans.Sleep(l.lock.Nodes.All[0].Linger(request.ForCleanup, l.lock.Timeout()), set)
+	n, timeout := l.lock.Nodes.All[0], l.lock.Timeout()
+	chans.SleepEither(n.Linger(request.ForCleanup, timeout), set, ctx.Done())
+	chans.Sleep(n.Linger(request.BeforeRelease, timeout), set) // all that a call has left after its context has ended
 
 	r.send(ctx, s.lease, Ending{AfterWork: e.AfterWork, Pass: e.Pass}, handOver)
 	r.lost = s.loss
