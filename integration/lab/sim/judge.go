@@ -73,6 +73,7 @@ type try struct {
 	rounds          []round         // in the order in which they began
 	extendCalled    time.Duration   // when the program last asked for an extension
 	extended        time.Duration   // when Extend last returned nil
+	doubt           releaseDoubt
 	unlocked        bool
 	unlockedByOther bool      // a worker other than the owner has called Unlock
 	function        *function // the function that runs while the lock is held; nil if there is none
@@ -198,6 +199,7 @@ func (j *judge) requestSent(l *link, req protocol.Request, key, now time.Duratio
 	if isReader(req.Value) {
 		j.compositeValues[req.Value] = j.readers[readerOwner(req.Value)]
 	}
+	j.masterAsked(req)
 	if req.Identifies || l.client.standIns.of(req) != nil {
 		return
 	}
@@ -336,6 +338,7 @@ func (j *judge) callReturned(ctx context.Context, m *mutex, call history.Call) {
 		return // Lock failed before its first attempt, or the judge cannot tell which attempt was its last
 	}
 	j.checkLossReported(t, call)
+	j.checkDoubtReported(t, call)
 	j.checkCallSucceeded(ctx, t, call)
 	j.checkWaitedForNodes(ctx, t, call)
 	switch call.Op {

@@ -111,6 +111,7 @@ func (l *link) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, 
 		w.judge.checkReplicaAnswer(l, req, a, err)
 	}
 	l.recordVote(req, round, a)
+	w.judge.recordDoubt(l, request, req, a)
 	if !req.Identifies { // no pause depends on what the heartbeat sees
 		l.recordSighting(request, req, a, issued, now)
 	}

@@ -89,8 +89,8 @@ func (l *Lease) currentStandIn() *standIn {
 	return l.standIn
 }
 
-// standInLoss returns the loss of a lock that has a stand-in, or else nil. It must be called after a request that may have taken the
-// stand-in for the key of another client.
+// standInLoss returns the loss of a lock that has a stand-in, or else nil. Call standInLoss after the request, because
+// the stand-in can be set meanwhile, and then looks like the key of another client.
 func (l *Lease) standInLoss() *Failure {
 	if s := l.currentStandIn(); s != nil {
 		return s.loss
@@ -132,7 +132,7 @@ func (l *Lease) releaseStandIn(ctx context.Context, s *standIn, e Ending, handOv
 	// A release that overtakes the key is repeated in the background, but the program may exit before that.
 	n, timeout := l.lock.Nodes.All[0], l.lock.Timeout()
 	chans.SleepEither(n.Linger(request.ForCleanup, timeout), set, ctx.Done())
-	chans.Sleep(n.Linger(request.BeforeRelease, timeout), set) // all that a call has left after its context has ended
+	chans.Sleep(n.Linger(request.BeforeRelease, timeout), set) // after a cancellation, the release needs the rest of the time
 
 	r.send(ctx, s.lease, Ending{AfterWork: e.AfterWork, Pass: e.Pass}, handOver)
 	r.lost = s.loss

@@ -150,8 +150,8 @@ type Owner interface {
 	// Valid reports whether the lock is still valid. It returns false if the expiry is unknown.
 	Valid() bool
 
-	// HasNewMaster asks the only node whether another master has taken the place of the one that had the key. It returns false
-	// if that is unknown.
+	// HasNewMaster asks the only node whether its master has changed since the node last had the key. The result is false with
+	// several nodes, and if the node does not answer.
 	HasNewMaster(ctx context.Context) bool
 
 	// Observe receives the result of op on node i. The error is nil if the node has served the request.

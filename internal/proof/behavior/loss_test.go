@@ -155,13 +155,13 @@ func TestLeaderStandsAgainOnlyIfItFailsAfterALoss(t *testing.T) {
 }
 
 // resending returns a Locker whose client sends each release twice, and then calls resent.
-func resending(w *locktest.World, resent func()) *redlatch.Locker {
+func resending(node pool.Pool, resent func()) *redlatch.Locker {
 	return redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
 		if req.Op != protocol.Release {
-			return w.Faulty[0].Ask(ctx, req)
+			return node.Ask(ctx, req)
 		}
-		w.Faulty[0].Ask(ctx, req)
-		a, err := w.Faulty[0].Ask(ctx, req)
+		node.Ask(ctx, req)
+		a, err := node.Ask(ctx, req)
 		a.Resent = true
 		resent()
 		return a, err
@@ -173,7 +173,7 @@ func TestResentReleaseHidesNoRestart(t *testing.T) {
 	for _, restarts := range []bool{true, false} {
 		for _, options := range [][]redlatch.Option{nil, {locktest.DropIn}, {redlatch.WithShared()}, {redlatch.WithPermits(3)}, {redlatch.WithExpiry(time.Hour)}} {
 			locktest.Run(t, 1, func(w *locktest.World) {
-				held, err := resending(w, func() {}).Hold(w.Context(), locktest.Name, options...)
+				held, err := resending(w.Faulty[0], func() {}).Hold(w.Context(), locktest.Name, options...)
 				w.Must(err)
 				if restarts {
 					w.LoseData(w.Nodes)
@@ -189,7 +189,7 @@ func TestResentReleaseHidesNoRestart(t *testing.T) {
 
 func TestResentReleaseHidesNoRestartAfterACancellation(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		m := resending(w, func() {}).NewMutex(locktest.Name)
+		m := resending(w.Faulty[0], func() {}).NewMutex(locktest.Name)
 		w.Must(m.Lock(w.Context()))
 		w.LoseData(w.Nodes)
 		w.Faulty[0].Delay(time.Millisecond, time.Millisecond)
@@ -199,9 +199,20 @@ func TestResentReleaseHidesNoRestartAfterACancellation(t *testing.T) {
 	})
 }
 
+func TestResentReleaseSucceedsAfterAHarmlessFailover(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		node := &replicated{Node: w.Nodes[0]}
+		held, err := resending(node, func() {}).Hold(w.Context(), locktest.Name)
+		w.Must(err)
+		node.promoted.Store(true)
+		time.Sleep(defended)
+		w.Must(held.Release())
+	})
+}
+
 func TestResentReleaseWaitsBrieflyForTheMaster(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		held, err := resending(w, func() { w.Faulty[0].Delay(time.Minute, 0) }).Hold(w.Context(), locktest.Name)
+		held, err := resending(w.Faulty[0], func() { w.Faulty[0].Delay(time.Minute, 0) }).Hold(w.Context(), locktest.Name)
 		w.Must(err)
 		w.WantWithin(time.Second, func() { w.Must(held.Release()) })
 		w.Faulty[0].Delay(0, 0)

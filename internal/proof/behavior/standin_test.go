@@ -244,7 +244,7 @@ func TestExtensionThatFindsTheLossProlongsTheStandIn(t *testing.T) {
 	})
 }
 
-func TestOwnStandInIsNoOtherClient(t *testing.T) {
+func TestOwnStandInDoesNotCountAsARival(t *testing.T) {
 	for at := time.Duration(0); at < time.Second; at += 50 * time.Millisecond {
 		for _, ask := range []func(*redlatch.Mutex) error{locktest.Valid, func(m *redlatch.Mutex) error { return m.Extend(context.Background()) }} {
 			locktest.Run(t, 1, func(w *locktest.World) {

@@ -2,7 +2,7 @@
 // with the last release too.
 //
 // After each turn, it prints "kept" or "lost", and when the work began and ended, in nanoseconds since 1970. After a line on its
-// standard input, its next turn prints "staying", and lasts until another line and the loss of its lock.
+// standard input, its next turn prints "staying". That turn ends when another line has arrived and the lock is lost.
 package main
 
 import (
@@ -43,7 +43,7 @@ func takeTurn(locker *redlatch.Locker, lines <-chan string) {
 		case <-lines:
 			fmt.Println("staying")
 			<-lines
-			<-ctx.Done() // the last release takes a release that it has sent twice for a success
+			<-ctx.Done() // 0.10.0 can miss a loss if Do returns before the next renewal
 		case <-time.After(workTime):
 		}
 		ended = time.Now()
