@@ -173,12 +173,16 @@ func (n *Node) bound(ctx context.Context, req protocol.Request) (context.Context
 
 var errNoFenceOrGuard = protocol.NotSent(fmt.Errorf("redsync: %w: this pool supports neither fencing tokens nor the restart guard: use a pool of the packages below redlatch/redsync/redis", protocol.ErrUnsupported))
 
-// ask sends req on one connection. If req was sent before, the "again" argument is true.
-func (n *Node) ask(ctx context.Context, req protocol.Request, start time.Time, again bool) (protocol.Answer, error) {
+// ask sends req on one connection. If req was sent before, the "again" argument is true. The queue is nil unless
+// it cancels ctx.
+func (n *Node) ask(ctx context.Context, req protocol.Request, start time.Time, again bool, queue *queueTimer) (protocol.Answer, error) {
 	if n.dropsReply && req.Op == protocol.Acquire {
 		var stop func() bool
 		ctx, stop = driver.KeepingReply(ctx)
 		defer stop()
+	}
+	if n.dropsReply && queue != nil {
+		ctx = stepContext{Context: ctx, queue: queue}
 	}
 	conn, err := n.pool.Get(ctx)
 	if err == nil && nilable.IsNil(conn) {
