@@ -28,20 +28,21 @@ func (n *Node) askWithinQueueLimit(ctx context.Context, req protocol.Request, st
 	return a, err
 }
 
-// A queueTimer cancels a request that has waited too long for a connection.
+// A queueTimer cancels a request that has waited too long, usually for a connection.
 type queueTimer struct {
 	limit time.Duration
 	timer *time.Timer
 }
 
 // A stepContext gives each step of a request the whole time of a [queueTimer], so that the timer spares a request that has just
-// received its connection. Go-redis v8 would close that connection, and it fails all commands after some cancelled dials.
+// received its connection. Go-redis v8 would close that connection, and it stops dialling for a while after some cancelled dials.
 type stepContext struct {
 	context.Context
 	queue *queueTimer
 }
 
-// Done implements [context.Context]. Go-redis v8 calls it when it begins to wait for a connection, a dial or a reply.
+// Done implements [context.Context]. Go-redis v8 calls it when it begins to wait for a connection, a dial or a reply. Its own
+// dialer for TLS does not, and a hook that derives a cancellable context hides all steps of a command.
 func (c stepContext) Done() <-chan struct{} {
 	c.queue.timer.Reset(c.queue.limit)
 	return c.Context.Done()
