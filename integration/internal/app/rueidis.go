@@ -3,11 +3,15 @@ package app
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
 	"testing"
+	"time"
 
 	rueidisclient "github.com/redis/rueidis"
 	"github.com/valkey-io/valkey-go"
+
+	"github.com/redlatch/redlatch/integration/internal/suite"
 )
 
 // NewRueidis returns a client that works until the test ends. A dial function in option must build on DialDuring.
@@ -16,12 +20,7 @@ func NewRueidis(t testing.TB, option rueidisclient.ClientOption) rueidisclient.C
 	if option.DialCtxFn == nil {
 		option.DialCtxFn = DialDuring(t)
 	}
-	c, err := rueidisclient.NewClient(option)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
-	return c
+	return connect(t, rueidisclient.NewClient, option)
 }
 
 // NewValkey is like NewRueidis, but for valkey-go.
@@ -30,12 +29,28 @@ func NewValkey(t testing.TB, option valkey.ClientOption) valkey.Client {
 	if option.DialCtxFn == nil {
 		option.DialCtxFn = DialDuring(t)
 	}
-	c, err := valkey.NewClient(option)
+	return connect(t, valkey.NewClient, option)
+}
+
+// connect returns a client that works until the test ends. On a busy machine, the first handshake can outlast the client's
+// timeout, so connect repeats it. A longer timeout would change what the tests observe.
+func connect[C interface{ Close() }, O any](t testing.TB, newClient func(O) (C, error), option O) C {
+	t.Helper()
+	end := time.Now().Add(suite.Timeout)
+	c, err := newClient(option)
+	for timedOut(err) && time.Now().Before(end) {
+		c, err = newClient(option)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
 	return c
+}
+
+func timedOut(err error) bool {
+	failure, ok := errors.AsType[net.Error](err)
+	return ok && failure.Timeout()
 }
 
 // DialDuring returns a dial function without TLS. When the test ends, the function closes its connections and
