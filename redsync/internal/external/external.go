@@ -173,8 +173,8 @@ func (n *Node) bound(ctx context.Context, req protocol.Request) (context.Context
 
 var errNoFenceOrGuard = protocol.NotSent(fmt.Errorf("redsync: %w: this pool supports neither fencing tokens nor the restart guard: use a pool of the packages below redlatch/redsync/redis", protocol.ErrUnsupported))
 
-// ask sends req on one connection. If req was sent before, the "again" argument is true. The queue is nil unless
-// it cancels ctx.
+// ask sends req on one connection. If req was sent before, the "again" argument is true. The "queue" argument is the timer
+// that cancels ctx, or nil.
 func (n *Node) ask(ctx context.Context, req protocol.Request, start time.Time, again bool, queue *queueTimer) (protocol.Answer, error) {
 	if n.dropsReply && req.Op == protocol.Acquire {
 		var stop func() bool

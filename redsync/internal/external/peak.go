@@ -34,15 +34,15 @@ type queueTimer struct {
 	timer *time.Timer
 }
 
-// A stepContext gives each step of a request the whole time of a [queueTimer], so that the timer spares a request that has just
-// received its connection. Go-redis v8 would close that connection, and it stops dialling for a while after some cancelled dials.
+// A stepContext restarts a [queueTimer] at each step of a request, so that the timer spares a request that has just received its
+// connection. Go-redis v8 would close that connection. After some cancelled dials, that client also stops dialling for a while.
 type stepContext struct {
 	context.Context
 	queue *queueTimer
 }
 
-// Done implements [context.Context]. Go-redis v8 calls it when it begins to wait for a connection, a dial or a reply. Its own
-// dialer for TLS does not, and a hook that derives a cancellable context hides all steps of a command.
+// Done implements [context.Context]. Go-redis v8 calls Done before each wait for a connection, a dial or a reply. The default
+// dialer for TLS makes no such call. If a hook derives a cancellable context, the timer restarts only once for each command.
 func (c stepContext) Done() <-chan struct{} {
 	c.queue.timer.Reset(c.queue.limit)
 	return c.Context.Done()

@@ -32,7 +32,7 @@ func confirmAll(conn net.Conn) {
 		if _, err := conn.Read(command); err != nil {
 			return
 		}
-		time.Sleep(roundTrip)
+		time.Sleep(roundTrip) // in the virtual time of the bubble
 		if _, err := io.WriteString(conn, "+OK\r\n"); err != nil {
 			return
 		}
