@@ -3,13 +3,17 @@ package redlatch
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
+	"runtime/debug"
 	"slices"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/lock/standby"
 	"github.com/redlatch/redlatch/internal/private"
+	"github.com/redlatch/redlatch/internal/scope"
 )
 
 // minOnce is the shortest duration of Once. A standby must see the retained key within that time.
@@ -51,7 +55,7 @@ func (l *Locker) Once(ctx context.Context, name string, d time.Duration, job fun
 	}
 	_, err = m.do(orBackground(ctx), func(ctx context.Context) error {
 		ran = true
-		if err := job(ctx); err != nil || ctx.Err() == nil {
+		if err := runJob(ctx, job); err != nil || ctx.Err() == nil {
 			return err
 		}
 		return m.failed(append([]error{errUnfinished}, lease.Ended(ctx)...)...)
@@ -60,6 +64,65 @@ func (l *Locker) Once(ctx context.Context, name string, d time.Duration, job fun
 		return false, nil
 	}
 	return ran, err
+}
+
+// runJob returns the error of the job, or its panic. Otherwise, each standby would repeat that panic, and die.
+func runJob(ctx context.Context, job func(context.Context) error) (err error) {
+	defer func() {
+		switch cause := recover().(type) {
+		case nil:
+		case error:
+			err = fmt.Errorf("the job has panicked: %w\n\n%s", cause, debug.Stack())
+		default:
+			err = fmt.Errorf("the job has panicked: %v\n\n%s", cause, debug.Stack())
+		}
+	}()
+	return job(ctx)
+}
+
+// standBy implements [Mutex.enter] for Once. It returns dropin.ErrDone if the job has succeeded elsewhere.
+func (m *Mutex) standBy(work context.Context, call *scope.CallContext) (*lockContext, error) {
+	began := m.terms.Machine.Now()
+	if err := m.checkOnce(call); err != nil {
+		return nil, m.reportFailure(call, began, false, err)
+	}
+	s := standby.New(standby.Call{
+		Lock: &m.engine, Line: m.locker.line, Reader: m.reader(), Closed: m.locker.closed,
+		Began: began, MaxWait: m.maxWait, Budget: m.budgetWithin,
+	})
+	for {
+		l, err := m.reportStandby(call, began, s.Wait(call))
+		if err != nil {
+			return nil, err
+		}
+		d := m.workDelay()
+		if s.TakesOver() {
+			d = delay{length: max(d.length, m.terms.Expiry), reported: true}
+		}
+		c, err := newLockContext(work, call, l, d)
+		if err == nil {
+			c.standby = s
+			return c, nil
+		}
+		if !errors.Is(err, ErrLost) || !s.Pause(call) { // a lock that is lost during the delay leaves the job undone
+			return nil, m.addEnd(call, err)
+		}
+	}
+}
+
+// reportStandby calls the hooks for a call that has stood by since the given time, and returns its lock or its error. If the
+// call has the lock, the hooks learn nothing of the time before the last poll, which is no contention.
+func (m *Mutex) reportStandby(ctx context.Context, began time.Time, r standby.Result) (*acquisition, error) {
+	if r.Done {
+		scope.WaitForCleanup(ctx)
+		m.notify(ctx, Event{Kind: Skipped, Took: m.terms.Machine.Now().Sub(began)})
+		return nil, dropin.ErrDone
+	}
+	l, err := m.accept(r.AcquireResult)
+	if err != nil {
+		return nil, m.reportAcquire(ctx, began, nil, false, err)
+	}
+	return l, m.reportAcquire(ctx, r.Polled, l, false, nil)
 }
 
 // checkOnce returns the error of a call of Once that must not begin.

@@ -107,11 +107,11 @@ func (k *renewedLock) reportLostRenewal() {
 	k.reportLoss(context.WithoutCancel(k.renewal.Caller()), loss.At, k.mutex.errorOf(loss.Failure))
 }
 
-// release releases the lock after stop, or makes the servers retain the lock for the given time.
-func (k *renewedLock) release(ctx context.Context, retain time.Duration) error {
+// release releases the lock after stop, or makes the servers retain it if the ending says so.
+func (k *renewedLock) release(ctx context.Context, ending lease.Ending) error {
 	m := k.mutex
 	switch {
-	case k.unlocked && retain > 0:
+	case k.unlocked && ending.Retain > 0:
 		return ErrNotRetained
 	case k.unlocked:
 		return nil
@@ -121,7 +121,8 @@ func (k *renewedLock) release(ctx context.Context, retain time.Duration) error {
 		m.releaseAndReport(over, k.acquisition, lease.Ending{}) // does not wait for nodes that do not answer
 		return nil
 	}
-	err := m.releaseAndReport(ctx, k.acquisition, lease.Ending{Retain: retain, AfterWork: true})
+	ending.AfterWork = true
+	err := m.releaseAndReport(ctx, k.acquisition, ending)
 	if errors.Is(err, ErrLost) && !k.hasReportedLoss() { // see showsLoss
 		return nil
 	}

@@ -93,7 +93,7 @@ func TestListWithoutAPrefix(t *testing.T) {
 	values := owner.NewSource("web")
 	setLock(a, "session:Secret2", valueOf("web/7"))
 	setLock(a, "held", values.Next())
-	setLock(a, "retained", values.Retained())
+	setLock(a, "retained", values.Retained("", 0))
 	setLock(a, "theirs", "ABCDEFGHIJKLMNOPQRSTUQ==")
 	setReaders(a, "web/8")
 	const leftOut = "Left out 2 keys .+\n"
@@ -144,7 +144,7 @@ func TestListShowsSignedOwners(t *testing.T) {
 	server, values := useServer(t), owner.NewSource("billing:worker-3")
 	value := values.Next()
 	setLock(server, "a", value)
-	setLock(server, "b", values.Retained())
+	setLock(server, "b", values.Retained("", 0))
 	setLock(server, "c", owner.NewSource("x\njob").Next())
 	wantMatch(t, outputOf(t, 0, "list"), `NAME.+
 a .+ 0  billing:worker-3 (.+...)

@@ -263,7 +263,7 @@ func TestPreviousJudgesEachSignedKey(t *testing.T) {
 	values := owner.NewSource("web")
 	for kind, store := range map[string]func(moveSite){
 		"held":     func(s moveSite) { s.set("a", "job", values.Next(), time.Hour) },
-		"retained": func(s moveSite) { s.set("a", "job", values.Retained(), time.Hour) },
+		"retained": func(s moveSite) { s.set("a", "job", values.Retained("", 0), time.Hour) },
 		"readers":  func(s moveSite) { setReaders(s.servers['a'], "web/8") },
 	} {
 		t.Run(kind, func(t *testing.T) {
@@ -282,7 +282,7 @@ func TestPreviousJudgesEachSignedKey(t *testing.T) {
 // A user with the right to team:app:* cannot search all keys, but can search those.
 func TestPreviousWithTheRightToAPrefix(t *testing.T) {
 	s := newMoveSite(t)
-	s.set("a", "team:app:job", owner.NewSource("web").Retained(), time.Hour)
+	s.set("a", "team:app:job", owner.NewSource("web").Retained("", 0), time.Hour)
 	s.servers['a'].Server().SetPreHook(func(peer *miniserver.Peer, _ string, args ...string) bool {
 		denied := slices.Contains(args, "redlatch-sample") || slices.Contains(args, "team:redlatch-sample")
 		if denied {

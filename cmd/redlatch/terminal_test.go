@@ -212,7 +212,7 @@ func TestTerminalShowsHolder(t *testing.T) {
 // break releases the lock, redlatch run acquires it.
 func TestTerminalShowsRetainedLock(t *testing.T) {
 	server := newServer(t)
-	server.Set("night", owner.NewSource("web-1/42").Retained())
+	server.Set("night", owner.NewSource("web-1/42").Retained("", 0))
 	server.SetTTL("night", time.Hour)
 	waiter := startTerminal(t, server, os.Args[0], "run", "night", "--", "echo", "my turn")
 	waiter.waitFor(`waiting for night: retained after the work of web-1, process 42 \(\S{8}\.\.\.\), 59m\S+ left; first in the queue`)

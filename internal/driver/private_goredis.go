@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+
+	"github.com/redlatch/redlatch/internal/chans"
 )
 
 // This file contains all that the drivers know about private fields of go-redis. The fields are only read, under
@@ -37,6 +39,17 @@ func SharedIdle(shared any) int {
 		return Or(connections.IdleLen, AssumedIdle)
 	}
 	return AssumedIdle
+}
+
+// PoolClosed reports whether a Client of go-redis is closed. Otherwise, only a command tells that.
+//
+// Without the field, a closed client that knows a finished job dials a dead server once a second, until the retention ends.
+func PoolClosed(client any) (closed bool) {
+	Try(func() {
+		field := reflect.ValueOf(original(client)).Elem().FieldByName("closedCh")
+		closed = chans.Closed(exposed(field).Interface().(chan struct{}))
+	})
+	return closed
 }
 
 // isBlank reports whether a struct is the zero value of a Client of go-redis. A mock can embed such a value, whose

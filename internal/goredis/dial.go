@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
@@ -37,6 +38,9 @@ func (c *commander) tryToConnect(ctx context.Context) {
 // down implements [traits.Traits.Down].
 func (c *commander) down(ctx context.Context) error {
 	if c.Overdue == nil || c.connected() || c.Trial.SucceededWithin(time.Second) { // go-redis can take that long to dial again
+		return nil
+	}
+	if driver.PoolClosed(c.client.ID) || slices.ContainsFunc(c.client.Own, driver.PoolClosed) {
 		return nil
 	}
 	return c.Trial.Run(ctx, c.dial)

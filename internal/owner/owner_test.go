@@ -47,7 +47,7 @@ func TestProcess(t *testing.T) {
 func TestRetained(t *testing.T) {
 	for _, text := range []string{"", "web-1/4711", "retained", "==/retained"} {
 		source := NewSource(text)
-		held, kept := source.Next(), source.Retained()
+		held, kept := source.Next(), source.Retained("", 0)
 		if IsRetained(held) || !IsRetained(kept) {
 			t.Errorf("text %q: IsRetained(%q) is %v, IsRetained(%q) is %v", text, held, IsRetained(held), kept, IsRetained(kept))
 		}
@@ -62,16 +62,16 @@ func TestRetained(t *testing.T) {
 func TestIsOurs(t *testing.T) {
 	const random, redsyncs = "Pf/iQm3kUuOe1mYxZ5xGwA4=", "Pf/iQm3kUuOe1mYxZ5xGwA=="
 	for value, want := range map[string]bool{
-		NewSource("").Next():               true,
-		NewSource("").Retained():           true,
-		NewSource("web-1/4711").Next():     true,
-		NewSource("web-1/4711").Retained(): true,
-		random:                             true,
-		redsyncs:                           false,
-		"web-1/4711/" + redsyncs:           false,
-		"507f1f77bcf86cd799439011":         false,
-		"=":                                false,
-		"":                                 false,
+		NewSource("").Next():                    true,
+		NewSource("").Retained("", 0):           true,
+		NewSource("web-1/4711").Next():          true,
+		NewSource("web-1/4711").Retained("", 0): true,
+		random:                                  true,
+		redsyncs:                                false,
+		"web-1/4711/" + redsyncs:                false,
+		"507f1f77bcf86cd799439011":              false,
+		"=":                                     false,
+		"":                                      false,
 	} {
 		if got := IsOurs(value); got != want {
 			t.Errorf("IsOurs(%q) returned %v", value, got)

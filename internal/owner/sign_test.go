@@ -13,7 +13,7 @@ func TestListingShowsEachSignedOwner(t *testing.T) {
 		source := NewSource(text)
 		held := source.Next()
 		reader := held[:len(held)-len("+reads=")] + "+reads="
-		for _, value := range []string{held, reader, source.Retained()} {
+		for _, value := range []string{held, reader, source.Retained("", 0)} {
 			if got, _ := Text(value); got != text || InListing(value) != Visible {
 				t.Errorf("%q: got the text %q and the visibility %d, want all of it", value, got, InListing(value))
 			}

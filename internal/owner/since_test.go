@@ -12,7 +12,7 @@ func TestWithTime(t *testing.T) {
 	if want := "web-1/4711/since=2026-03-01T09:30:00Z/4711"; text != want {
 		t.Errorf("got %s, want %s", text, want)
 	}
-	for _, value := range []string{NewSource(text).Next(), NewSource(text).Retained()} {
+	for _, value := range []string{NewSource(text).Next(), NewSource(text).Retained("", 0)} {
 		if got, _ := Text(value); got != "web-1/4711" || !Time(value).Equal(at) || !strings.HasPrefix(Name(value), "web-1, process 4711 (") {
 			t.Errorf("%s: got the text %q, the time %v and the name %q", value, got, Time(value), Name(value))
 		}

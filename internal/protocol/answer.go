@@ -71,8 +71,7 @@ type Answer struct {
 	// attempt succeeded can report Absent or Other instead of Yes.
 	Resent bool
 
-	// NearlyFull means that the node has read its memory, and would evict locks first, but has evicted no key yet: see
-	// Request.CheckMemory.
+	// NearlyFull means that the node has read its memory, and is about to evict keys: see Request.CheckMemory.
 	NearlyFull bool
 
 	// TTL is the key's time to live in whole milliseconds, or [NoExpiry]. It is 0 if the time to

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	_ "embed" // for go:embed
+	"strings"
 
 	"github.com/redlatch/redlatch/internal/driver/role"
 )
@@ -12,8 +13,8 @@ import (
 var beatText string
 
 var (
-	beatCheckScript = script(role.Repeatable, "f94ea2eac0d3405d4323cd7caecc07787468d08d", around(checkText, infoFieldText+replicaText, beatText))
-	beatStayScript  = script(role.Repeatable, "120cb861abd5b40537846229af29bebc83939db8", around(readersText+stayText, infoFieldText+replicaText, beatText))
+	beatCheckScript = script(role.Repeatable, "7de862b98dad78ee9a4547f98794014b7830f387", around(checkText, infoFieldText+evictionText+replicaText, beatText))
+	beatStayScript  = script(role.Repeatable, "bf0b94dcd6194d052067d303e10efbed80ecc867", around(readersText+stayText, infoFieldText+evictionText+replicaText, beatText))
 
 	beatVariants = map[*Script]*Script{&checkScript: &beatCheckScript, &stayScript: &beatStayScript}
 )
@@ -33,6 +34,7 @@ func (req Request) BeatAnswer(reply any) (Answer, error) {
 		return Answer{}, unexpected(Check, reply)
 	}
 	a, err := req.stateAndTTL(list[:2], nil)
-	a.Server, _ = list[2].(string)
+	seen, _ := list[2].(string)
+	a.Server, a.NearlyFull = strings.CutSuffix(seen, " full")
 	return a, err
 }

@@ -133,6 +133,9 @@ func (req *Request) withScript(s *Script, c []any) (*Script, []any) {
 	if req.Identifies {
 		s = beatVariants[s]
 	}
+	if req.Identifies && req.CheckMemory {
+		c = append(c, MemoryUnknown)
+	}
 	c[1] = s.hash
 	return s, c
 }

@@ -51,7 +51,7 @@ var evictionText string
 //go:embed scripts/inspectmemory.lua
 var inspectMemoryText string
 
-var inspectMemoryScript = script(role.Repeatable, "4b5b264357b22414351d241c79460755e1371c7f", infoFieldText+evictionText+inspectMemoryText)
+var inspectMemoryScript = script(role.Repeatable, "78ecd28f877a39ba338209aed49230a352433487", infoFieldText+evictionText+inspectMemoryText)
 
 // evictionRefusal returns an error if reply is the refusal of look.lua, and nil otherwise. Like guardRefusal, it is only for the
 // replies of scripts that acquire or inspect.

@@ -49,10 +49,10 @@ var lookSetText = infoFieldText + evictionText + lookText + setText + replicaTex
 // The scripts of a plain lock have variants with look.lua, so that they still work behind a proxy that rejects that file. All
 // other acquires contain INFO anyway, and always run after look.lua.
 var (
-	lookSetScript     = script(role.Acquires, "75a36fdb95d5574bd336ba549b4be9621dcbe98a", lookSetText)
-	lookAcquireScript = script(role.Acquires, "a9651541df7e7da66dd375b254462b611a42a139", withLook(acquireScript.Text))
-	lookWaitScript    = script(role.Acquires, "d0f954490eea9beede52080ec8f6286ba8666099", withLook(waitScript.Text))
-	lookClaimScript   = script(role.Acquires, "12a0c65d5c473cbe1d7d1b5e197886785e0ac3b5", withLook(claimScript.Text))
+	lookSetScript     = script(role.Acquires, "502bafb401b22a28388aeeeeab8ed7807c3ae386", lookSetText)
+	lookAcquireScript = script(role.Acquires, "2d3f8b12f577df86176e6671d3a564f9ac4c5451", withLook(acquireScript.Text))
+	lookWaitScript    = script(role.Acquires, "f40b9138e42c829e15ff1c1e84932574df0a77fd", withLook(waitScript.Text))
+	lookClaimScript   = script(role.Acquires, "201126d397fe1d837852b3ff865bf204ecb25cae", withLook(claimScript.Text))
 
 	lookVariants = map[*Script]*Script{&acquireScript: &lookAcquireScript, &waitScript: &lookWaitScript, &claimScript: &lookClaimScript}
 )

@@ -49,7 +49,7 @@ var departText string
 var holdersText string
 
 var (
-	joinScript           = script(role.Acquires, "a8282c8a764aa35077b2328e8a68ba4f787dc42d", withLook(around(bookingText+waitText, replicaText+readersText+deadlineText+inboxText+guardText, joinText)))
+	joinScript           = script(role.Acquires, "8d979abd07fc17f500e1530d261ca38ef78e48f0", withLook(around(bookingText+waitText, replicaText+readersText+deadlineText+inboxText+guardText, joinText)))
 	stayScript           = script(role.Repeatable, "d7c0474f1d836562cc81773a6d29a44d062abad0", replicaText+readersText+stayText)
 	departHandoverScript = script(role.Releases, "aeddd2c917cb77f2989ff833961bf437c9d5eb2d", around(uncontendedText+deadlineText+bookingText+handoverText, replicaText+readersText, departText))
 	departReleaseScript  = script(role.Releases, "b86f6678671b07dd7e153315ddaec6fca0da54b4", around(releaseText, replicaText+readersText, departText))

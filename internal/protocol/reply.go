@@ -89,6 +89,9 @@ func (c *conversation) explained(reply any) (Answer, error) {
 		return c.sentTwice(a.TTL)
 	}
 	a.Owner = owner
+	if a.State == Other && list[1] == int64(0) { // the key is about to expire, but a TTL of 0 means unknown
+		a.TTL = time.Millisecond
+	}
 	return a, nil
 }
 

@@ -79,7 +79,10 @@ type Request struct {
 	// CheckMemory makes an Acquire with Guard read the node's memory. A Redis server is nearly full if it uses more than 90 %
 	// of its maxmemory, and if its policy is volatile-ttl, volatile-lfu or allkeys-lfu. With any other volatile policy, it must
 	// also have fewer than 1,000 keys that expire. If such a server has evicted a key, the Acquire fails with an
-	// [*EvictionError]. Otherwise, the answer has NearlyFull. For an Acquire without Guard, see Look. A node may ignore this field.
+	// [*EvictionError]. Otherwise, the answer has NearlyFull. For an Acquire without Guard, see Look.
+	//
+	// For a Check with Identifies, the answer has NearlyFull if the server uses that much memory, and if its policy evicts the
+	// keys that are read least. A node may ignore this field.
 	CheckMemory bool
 
 	// Lengthen makes a Check raise the time to live to Expiry, if the key holds Value and would expire

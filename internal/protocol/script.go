@@ -121,13 +121,13 @@ var (
 	passScript     = script(role.Releases, "f974328f9e24e0341d281b52bec7ab60c540680c", around(uncontendedText+deadlineText+bookingText+handoverText, replicaText+offerText, passText))
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
-	voteAcquireScript = script(role.Acquires, "5d2734ea69dba9fc4d1c943d29ee4063c1596e83", withLook(voteAcquireText))
-	voteWaitScript    = script(role.Acquires, "7b805439d0d8a8055eb1c72bb77b5cb8a924b6b8", withLook(voteWaitText))
+	voteAcquireScript = script(role.Acquires, "d4ae442d0ca026c5894caf7e1033b028ab936178", withLook(voteAcquireText))
+	voteWaitScript    = script(role.Acquires, "248d69844b84be5cf3be69f143f211cc2117b8e4", withLook(voteWaitText))
 	raiseExtendScript = script(role.Repeatable, "093449ba2bbf48ab1d5b761ee763c6c2f2b8fb5f", around(extendText, infoFieldText+tokensText, raiseText))
 
 	// These scripts are only for requests that shorten the life of a token counter.
-	shortAcquireScript = script(role.Acquires, "2c15872b36a5210ba6cdb11e9732ef4521bf3a7d", withLook(around(voteAcquireText, "", counterTTLText)))
-	shortWaitScript    = script(role.Acquires, "11073a79db6c78025d5cda5af1d6a3b4db2d5e8b", withLook(around(voteWaitText, "", counterTTLText)))
+	shortAcquireScript = script(role.Acquires, "ae22f0c063130eda984e145a4d228dbdd0cc3967", withLook(around(voteAcquireText, "", counterTTLText)))
+	shortWaitScript    = script(role.Acquires, "da76c7ba3ce37bbd7bf15d25c8772d7b2ee214c3", withLook(around(voteWaitText, "", counterTTLText)))
 	shortExtendScript  = script(role.Repeatable, "0914d8eaea1911dc6da1281459c0f74b73192b81", around(raiseExtendScript.Text, "", counterTTLText))
 )
 

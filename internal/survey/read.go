@@ -34,13 +34,14 @@ func (r Reader) ask(ctx context.Context, n *node.Node, name string) (protocol.An
 	return r.check(ctx, n, reading{p}, name)
 }
 
-// Holder returns the value of a lock's key, or "" if there is none. Unlike Read, it also works with the pools of redsync.
-func (r Reader) Holder(ctx context.Context, n *node.Node, name string) (string, error) {
+// Holder returns the fields Owner and TTL for a lock's key, which are zero if there is none. Unlike Read, it also works with the
+// pools of redsync.
+func (r Reader) Holder(ctx context.Context, n *node.Node, name string) (protocol.Answer, error) {
 	a, err := r.ask(ctx, n, name)
 	if errors.Is(err, protocol.ErrNoReader) {
 		a, err = r.check(ctx, n, n.Pool, name)
 	}
-	return a.Owner, err
+	return a, err
 }
 
 // check sends a Check to the node through p, with a value that no client has.

@@ -114,6 +114,7 @@ func (n *naive) ask(req protocol.Request, now time.Time) (protocol.Answer, bool)
 	}
 	if req.Op == protocol.Acquire && req.Explain {
 		a.Owner = k.value
+		a.TTL = max(a.TTL, time.Millisecond) // 0 would mean unknown
 	}
 	switch {
 	case a.State == protocol.Yes && req.Op == protocol.Extend:

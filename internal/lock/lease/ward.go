@@ -58,6 +58,7 @@ var _ node.Ward = (*ward)(nil)
 // carry the values of ctx. The keeper is nil unless the lock is renewed. Watch sends nothing, and must be called at most once.
 func (l *Lease) Watch(ctx context.Context, keeper Keeper) {
 	k := l.lock
+	l.watchIfLong(ctx, k.Expiry)
 	defends := l.defends()
 	notices := keeper != nil && (len(k.Nodes.All) == 1 || k.Watchful)
 	if k.Pause() == 0 || !defends && !notices {
@@ -111,6 +112,8 @@ func (l *Lease) unwatch() {
 		w.node.Heartbeat.Remove(&w.entry)
 		w.job.Stop()
 	}
+	l.dormant.forget()
+	l.dormant = nil
 	l.wards = nil // the Mutex must not keep the caller's context alive
 }
 
@@ -171,6 +174,9 @@ func (w *ward) read(lengthens bool) (protocol.Answer, error) {
 	}
 	return w.node.SendBeside(ctx, &q, valid)
 }
+
+// Forget implements [node.Ward]. The ward ends with its lock.
+func (w *ward) Forget() {}
 
 // Doubt implements [node.Ward]. The queue of the top-ups limits how many wards examine their keys at a time.
 func (w *ward) Doubt() {

@@ -13,11 +13,17 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// This file decides when a client reads the keys of its held locks. Package lease sends the requests, and acts on a loss.
+// This file decides when a client reads the keys of its held and retained locks. Package lease sends the requests, and acts on a loss.
 
 const (
 	// Beat is the time between two requests to one master, and the age from which a lock is read.
 	Beat = 250 * time.Millisecond
+
+	// slowBeat is like Beat for dormant keys, which last for long without renewals.
+	slowBeat = time.Second
+
+	// On a nearly full master, all dormant keys are read again after sweepPause. Servers count idle times in seconds.
+	sweepPause = 2 * time.Second
 
 	// maxWards limits the locks of one master, because a program can let many locks expire. Only their extensions notice the
 	// loss of further locks.
@@ -32,15 +38,21 @@ type Ward interface {
 	// Read asks whether the key exists, and who its master is.
 	Read() (protocol.Answer, error)
 
-	// Doubt reports that the key is gone, or that another master has answered. The Ward has left the Heartbeat. Doubt must not block.
+	// Doubt reports that the key is gone, that another master has answered, or that the key needs a read against its eviction.
+	// The Ward has left the Heartbeat. Doubt must not block.
 	Doubt()
+
+	// Forget reports that the client is closed. The Ward has left the Heartbeat.
+	Forget()
 }
 
 // An Entry is the place of a Ward in a [Heartbeat].
 type Entry struct {
 	// These fields are set before the first use.
 	Ward  Ward
-	Value string // of the key; empty if Forget must not find it
+	Value string // of the key; empty if Heartbeat.Forget must not find it
+
+	Dormant bool // the key has the slow beat
 
 	// The mu of the Heartbeat guards these fields.
 	pulse *pulse // nil outside the Heartbeat
@@ -52,47 +64,59 @@ type Entry struct {
 func (e *Entry) Before(other *Entry) bool { return e.due.Before(other.due) }
 
 // A Heartbeat reads one key on each master after each [Beat], however many locks a client holds there. The keys take turns.
+// Dormant keys have turns of their own, so that they delay no other key.
+//
 // A Heartbeat has a timer only while it has a Ward, and a goroutine only during a request. The zero value is ready for use, and is
 // safe for concurrent use.
 type Heartbeat struct {
 	mu     sync.Mutex
-	pulses map[string]*pulse // by server; guarded by mu
-	spare  *pulse            // an ended pulse that no beat uses, or nil; guarded by mu
+	pulses map[pulseID]*pulse // guarded by mu
+	spare  *pulse             // an ended pulse that no beat uses, or nil; guarded by mu
 }
 
 // A pulse contains the wards of one master. It ends with its last Ward, so that no timer passes from one synctest bubble to the next.
 type pulse struct {
-	server  string
+	pulseID
+	began   time.Time
 	entries heaps.Heap[*Entry] // guarded by the mu of the Heartbeat
 	timer   *time.Timer        // is not set during a beat
 	beat    func()             // for the timer
 }
 
+type pulseID struct {
+	server string
+	period time.Duration // Beat or slowBeat
+}
+
 // Add makes h read the key of e on the master with the given [protocol.Answer.Server], instead of any earlier master.
 func (h *Heartbeat) Add(e *Entry, server string) {
-	due := time.Now().Add(Beat)
+	id, now := pulseID{server, Beat}, time.Now()
+	if e.Dormant {
+		id.period = slowBeat
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.remove(e)
-	p := h.pulseOf(server)
+	p := h.pulseOf(id, now)
 	if len(p.entries) < maxWards {
-		e.pulse, e.due = p, due
+		e.pulse, e.due = p, now.Add(id.period)
 		p.entries.Add(e)
 	}
 }
 
 // pulseOf returns the pulse of a master, and begins one if necessary. The caller holds mu.
-func (h *Heartbeat) pulseOf(server string) *pulse {
-	if p := h.pulses[server]; p != nil {
+func (h *Heartbeat) pulseOf(id pulseID, now time.Time) *pulse {
+	if p := h.pulses[id]; p != nil {
 		return p
 	}
 	if h.pulses == nil {
-		h.pulses = make(map[string]*pulse)
+		h.pulses = make(map[pulseID]*pulse)
 	}
 	p := h.unusedPulse()
-	p.server = server
-	p.timer = time.AfterFunc(Beat, p.beat)
-	h.pulses[server] = p
+	p.pulseID = id
+	p.began = now
+	p.timer = time.AfterFunc(id.period, p.beat)
+	h.pulses[id] = p
 	return p
 }
 
@@ -136,7 +160,7 @@ func (h *Heartbeat) remove(e *Entry) {
 	if len(p.entries) > 0 {
 		return
 	}
-	delete(h.pulses, p.server)
+	delete(h.pulses, p.pulseID)
 	if p.timer.Stop() {
 		h.spare = p
 	}
@@ -155,9 +179,11 @@ func (h *Heartbeat) beat(p *pulse) {
 
 	switch a, err := e.Ward.Read(); {
 	case errors.Is(err, pool.ErrClientClosed):
-		h.takeAll(p)
+		for _, each := range h.takeAll(p) {
+			each.Ward.Forget()
+		}
 	case err != nil:
-	case a.Server != p.server:
+	case a.Server != p.server, a.NearlyFull && time.Since(p.began) >= sweepPause: // the wards return in a new pulse
 		for _, each := range h.takeAll(p) {
 			each.Ward.Doubt()
 		}
@@ -169,7 +195,7 @@ func (h *Heartbeat) beat(p *pulse) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if len(p.entries) > 0 {
-		p.timer.Reset(Beat)
+		p.timer.Reset(p.period)
 	}
 }
 
@@ -185,7 +211,7 @@ func (h *Heartbeat) next(p *pulse) *Entry {
 		p.timer.Reset(e.due.Sub(now))
 		return nil
 	}
-	e.due = now.Add(Beat)
+	e.due = now.Add(p.period)
 	p.entries.Fix(e)
 	return e
 }

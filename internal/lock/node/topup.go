@@ -111,6 +111,13 @@ func (n *Node) CloseTopUps() {
 	q.dispatch()
 }
 
+// Closed reports whether [Node.CloseTopUps] was called.
+func (n *Node) Closed() bool {
+	n.topUpQueue.mu.Lock()
+	defer n.topUpQueue.mu.Unlock()
+	return n.closed
+}
+
 // Stop prevents further attempts. It does not wait for a running one. The receiver may be nil.
 func (t *TopUpJob) Stop() {
 	if t == nil {

@@ -54,8 +54,9 @@ func TestTopUpsSpareADeadNode(t *testing.T) {
 					w.TakeSent(0)
 					w.TakeSent(2)
 					time.Sleep(20 * time.Second)
-					if healthy, dead := len(w.TakeSent(0)), len(w.TakeSent(2)); healthy > 0 || dead > 30 {
-						w.Errorf("got %d requests to a healthy node and %d to the dead one, want 0 and at most 30", healthy, dead)
+					const beats = 20 // one a second, because the locks are long
+					if healthy, dead := len(w.TakeSent(0)), len(w.TakeSent(2)); healthy > beats || dead > beats+30 {
+						w.Errorf("got %d requests to a healthy node and %d to the dead one, want at most %d and %d", healthy, dead, beats, beats+30)
 					}
 					w.Faulty[2].Refuse(nil)
 					w.Faulty[2].Resume()

@@ -35,7 +35,7 @@ func TestListShowsLocksButNoHelperKeys(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		values := owner.NewSource("me")
 		for key, value := range map[string]string{
-			"app:b": values.Next(), "app:a": values.Retained(), "app:data": "secret", "other": values.Next(),
+			"app:b": values.Next(), "app:a": values.Retained("", 0), "app:data": "secret", "other": values.Next(),
 			"app:b:redlatch:{app:b}:fence": "1 ", "app:{c}:redlatch-fence": "1 ", "{app:b}:redlatch-fence": "1 ", "{redlatch}:node": "a 0",
 		} {
 			store(w, key, value, time.Hour, w.All()...)

@@ -49,7 +49,7 @@ func TestOwnerAboveOneMebibyte(t *testing.T) {
 		ctx, long := w.Context(), redlatch.WithOwner(mebibyte+"x")
 		wantTooLong(w, w.NewMutex(long).Lock(ctx))
 		wantTooLong(w, w.Locker.With(long).Do(ctx, "job", doNothing))
-		wantTooLong(w, w.NewMutex(redlatch.WithValue(owner.NewSource(mebibyte+"x").Retained())).Extend(ctx))
+		wantTooLong(w, w.NewMutex(redlatch.WithValue(owner.NewSource(mebibyte+"x").Retained("", 0))).Extend(ctx))
 	})
 }
 

@@ -120,7 +120,7 @@ func TestReportsKeepText(t *testing.T) {
 func TestErrorsShowOnlySignedValues(t *testing.T) {
 	for value, shown := range map[string]bool{
 		owner.NewSource("Sesame").Next():           true,
-		owner.NewSource("Sesame").Retained():       true,
+		owner.NewSource("Sesame").Retained("", 0):  true,
 		"Sesame/Pf2iQm3kNRfI1mYxZ5xGwA4=":          false,
 		"Bearer Sesame/Pf2iQm3kNRfI1mYxZ5xGwA4=":   false,
 		"Sesame/Pf2iQm3kNRfI1mYxZ5xGwA4=/retained": false,

@@ -15,6 +15,9 @@ const serverID = "0123456789"
 // The caller holds s.mu.
 func (s *Server) lookOrScript(name string, keys int, args []string) string {
 	if name == "beat+check" {
+		if len(args) > keys+1 && args[len(args)-1] == protocol.MemoryUnknown {
+			args = args[:len(args)-1]
+		}
 		return withElement(s.script("check", keys, args), bulk(serverID))
 	}
 	inner, isVariant := strings.CutPrefix(name, "look+")

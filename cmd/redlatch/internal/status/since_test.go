@@ -29,7 +29,7 @@ func TestAge(t *testing.T) {
 		{"the holder has no token", run.Next(), time.Minute, []int64{ago(2 * time.Hour)}, time.Hour},
 		{"a renewal has created the counter again", old.Next(), time.Minute, []int64{ago(time.Hour)}, 25 * time.Hour},
 		{"a reservation", run.Next(), 300 * time.Millisecond, []int64{ago(time.Minute)}, -1},
-		{"a retained lock", run.Retained(), time.Minute, []int64{ago(time.Minute)}, -1},
+		{"a retained lock", run.Retained("", 0), time.Minute, []int64{ago(time.Minute)}, -1},
 	} {
 		if got := ageOf(survey.Lock{Value: test.value, TTL: test.ttl}, test.tokens, now); got.Duration() != test.want {
 			t.Errorf("%s: got %v, want %v", test.name, got.Duration(), test.want)

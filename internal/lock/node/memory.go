@@ -1,0 +1,77 @@
+package node
+
+import (
+	"container/list"
+	"sync"
+)
+
+// maxMemories limits the dormant keys of one kind, and thus the reads for a nearly full server.
+const maxMemories = 1000
+
+// A Memory contains the latest dormant keys of one kind that a client watches on one server. The zero value is ready for use, and
+// is safe for concurrent use.
+type Memory struct {
+	mu     sync.Mutex
+	order  list.List                  // of DormantWard, the oldest first; guarded by mu
+	places map[Identity]*list.Element // guarded by mu
+}
+
+// An Identity tells the keys of a Memory apart.
+type Identity struct{ Name, Value string }
+
+// A DormantWard is the Ward of a key that lasts long without renewals. Its method Forget can be called at any time. It ends the
+// watch, and removes the ward from its Memory.
+type DormantWard interface {
+	Ward
+	Identity() Identity
+}
+
+// Add adds w, unless another ward watches the same key. If m is full, the oldest ward is forgotten.
+func (m *Memory) Add(w DormantWard) (added bool) {
+	if known := m.find(w.Identity()); known != nil && known.Over() {
+		known.Forget()
+	}
+	added, surplus := m.add(w)
+	if surplus != nil {
+		surplus.Forget()
+	}
+	return added
+}
+
+// find returns the ward of a key, or nil.
+func (m *Memory) find(id Identity) DormantWard {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if place := m.places[id]; place != nil {
+		return place.Value.(DormantWard)
+	}
+	return nil
+}
+
+// add implements Add. The surplus is nil, or a ward that has left m.
+func (m *Memory) add(w DormantWard) (added bool, surplus DormantWard) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.places[w.Identity()] != nil {
+		return false, nil
+	}
+	if m.places == nil {
+		m.places = make(map[Identity]*list.Element)
+	}
+	m.places[w.Identity()] = m.order.PushBack(w)
+	if m.order.Len() > maxMemories {
+		surplus = m.order.Remove(m.order.Front()).(DormantWard)
+		delete(m.places, surplus.Identity())
+	}
+	return true, surplus
+}
+
+// Remove takes w out of m, if it is there.
+func (m *Memory) Remove(w DormantWard) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if place := m.places[w.Identity()]; place != nil && place.Value == w {
+		m.order.Remove(place)
+		delete(m.places, w.Identity())
+	}
+}

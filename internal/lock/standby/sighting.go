@@ -1,0 +1,137 @@
+package standby
+
+import (
+	"context"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/survey"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// A sighting is what one poll has found on the nodes that have not granted the lock.
+type sighting struct {
+	keys   []key // by node
+	failed quorum.Set
+	polled time.Time // when the poll began
+}
+
+// A key is the key of the lock on one node.
+type key struct {
+	value  string        // empty if the node has no key, or has not told
+	ttl    time.Duration // not positive if the end of the key is unknown
+	server string        // see [protocol.Answer]
+	read   time.Time     // after the node has measured ttl
+}
+
+// covers reports whether k is a success for a call that began at the given time. No clocks of two machines are compared.
+func (k key) covers(began time.Time) bool {
+	if !owner.IsRetained(k.value) {
+		return false
+	}
+	return k.ttl <= 0 || k.read.Sub(began)+k.ttl > owner.Tail(k.value)
+}
+
+// read returns the keys that have made the try from the time polled fail with f.
+func (s *Standby) read(ctx context.Context, f *lease.Failure, polled time.Time) sighting {
+	now := s.call.Lock.Machine.Now()
+	found := sighting{keys: make([]key, len(s.call.Lock.Nodes.All)), polled: polled}
+	var unclear quorum.Set
+	for _, r := range f.Nodes {
+		taken := r.Err == dropin.ErrOther
+		if !taken {
+			found.failed = found.failed.With(r.Node)
+		}
+		k := key{value: r.Owner, ttl: r.TTL, server: r.Server, read: now}
+		found.keys[r.Node] = k
+
+		atOnce := k
+		atOnce.read = polled
+		switch {
+		case request.Refused(r.Err), // as in the pause after a restart; the key might expire unseen
+			taken && r.Owner == "",                                // a pool of redsync may not name the holder
+			k.covers(s.call.Began) != atOnce.covers(s.call.Began): // the try may have waited for another node
+			unclear = unclear.With(r.Node)
+		}
+	}
+	if unclear != 0 {
+		s.readAgain(ctx, unclear, found.keys)
+	}
+	return found
+}
+
+// readAgain asks the given nodes for their keys. After an error, the next poll tries again.
+func (s *Standby) readAgain(ctx context.Context, nodes quorum.Set, keys []key) {
+	k, reader := s.call.Lock, s.call.Reader
+	ctx, cancel := context.WithTimeout(ctx, reader.Limits.QuorumTimeout) // a pool may ignore its timeouts
+	defer cancel()
+	for _, i := range nodes.Nodes() {
+		keys[i] = key{server: keys[i].server}
+	}
+	read := func(ctx context.Context, i int) (protocol.Answer, error) {
+		return reader.Holder(ctx, k.Nodes.All[i], k.Key)
+	}
+	for i, reply := range survey.Each(ctx, nodes, reader.Background.Go, read) {
+		keys[i].value = reply.Value.Owner
+		keys[i].ttl = reply.Value.TTL
+		keys[i].read = k.Machine.Now()
+	}
+}
+
+// where returns the nodes that have a key of the given kind.
+func (found sighting) where(is func(key) bool) (nodes quorum.Set) {
+	for i, k := range found.keys {
+		if k.value != "" && is(k) {
+			nodes = nodes.With(i)
+		}
+	}
+	return nodes
+}
+
+// leavesNoQuorum reports whether there are such nodes, and the other working nodes are no quorum.
+func (found sighting) leavesNoQuorum(nodes quorum.Set, rule quorum.Rule) bool {
+	return nodes != 0 && survey.Blocks(rule, nodes|found.failed)
+}
+
+// outlasts reports whether the lock is taken for longer than the expiry, but not retained. Beside a replica that runs the job, a
+// long key on a minority is only a leftover.
+func (found sighting) outlasts(expiry time.Duration, rule quorum.Rule) bool {
+	held := found.where(func(k key) bool { return !owner.IsRetained(k.value) })
+	long := held & found.where(func(k key) bool { return k.ttl > expiry })
+	if long == held {
+		return found.leavesNoQuorum(long, rule)
+	}
+	return survey.Blocks(rule, long)
+}
+
+// follows reports whether a later tick has replaced the success of the holder with the given value.
+func (found sighting) follows(held string) bool {
+	return found.where(func(k key) bool { return owner.Follows(k.value, held) }) != 0
+}
+
+// replaceable returns a retained value that does not cover a call from the given time, or "". It leaves the key of a node that
+// grants no lock to the standbys that wait for it.
+func (found sighting) replaceable(began time.Time) string {
+	earlier := found.where(func(k key) bool { return owner.IsRetained(k.value) && !k.covers(began) })
+	if nodes := (earlier &^ found.failed).Nodes(); len(nodes) > 0 {
+		return found.keys[nodes[0]].value
+	}
+	return ""
+}
+
+// retained describes the retained key that lasts longest on the given nodes.
+func (found sighting) retained(nodes quorum.Set) lease.RetainedKey {
+	r := lease.RetainedKey{Servers: make([]string, len(found.keys))}
+	for i, k := range found.keys {
+		r.Servers[i] = k.server
+		if ends := found.polled.Add(k.ttl); nodes.Has(i) && ends.After(r.Ends) {
+			r.Value = k.value
+			r.Ends = ends
+		}
+	}
+	return r
+}

@@ -1,0 +1,195 @@
+// Package standby contains the rules of Once. A call stands by until its job has succeeded elsewhere, or until it must run the job
+// itself. It polls, because a wait queue would hand it the lock without showing it a retained key.
+//
+//	the key                                        the call
+//	is free                                        runs the job; after one expiry, if it has seen a holder
+//	is free, after two holders have died           abandons the job
+//	has a holder                                   polls again
+//	is retained, and covers the call               is done
+//	is retained only for the standbys of its run   is a new tick: it replaces the key, and runs the job
+//	has replaced the success of a holder it saw    is done
+//	lasts longer than the call's expiry            fails, because it may mark another program's finished job
+//
+// Invariant: a success covers the calls that began before the end of its duration, or of its job, and no others.
+package standby
+
+import (
+	"context"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/chans"
+	"github.com/redlatch/redlatch/internal/config"
+	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/lock/line"
+	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/survey"
+)
+
+const (
+	// After a job, its key is retained for config.MaxAfterJob, or for the duration of Once if that is shorter. A standby polls
+	// pollsAfterJob times in that time. Replicas must agree on it, so it depends on no option.
+	pollsAfterJob = 4
+
+	// The pause between two polls is also at most 1/pauseShare of the time so far, so that the standbys of a short job return soon.
+	pauseShare = 4
+	minPause   = 50 * time.Millisecond
+
+	// maxDeaths is the number of dead holders after which a standby blames the job.
+	maxDeaths = 2
+)
+
+// A Call describes a call of Once.
+type Call struct {
+	Lock    *lease.Lock // its minimum hold is the duration of Once
+	Line    *line.Line
+	Reader  survey.Reader
+	Closed  <-chan struct{} // is closed together with the Locker
+	Began   time.Time
+	MaxWait time.Duration
+	Budget  func(left time.Duration) line.Budget // for a try that has so much of MaxWait left
+}
+
+// A Standby is a running call of Once. Only the goroutine of the call uses it.
+type Standby struct {
+	call    Call
+	holders holders
+	failure *lease.Failure // why the latest poll has not acquired the lock; nil before the first one
+}
+
+// New returns the Standby for a call that has just begun.
+func New(c Call) *Standby { return &Standby{call: c} }
+
+// A Result is the end of [Standby.Wait]. It has a held lock, a failure, or the flag Done.
+type Result struct {
+	line.AcquireResult
+	Polled time.Time // when the try began that has acquired the lock
+	Done   bool      // the job has succeeded elsewhere
+}
+
+// Wait polls until the call has the lock, the job has succeeded elsewhere, or the call must end.
+func (s *Standby) Wait(ctx context.Context) Result {
+	k := s.call.Lock
+	earlier := "" // the retained value of an earlier tick
+	for {
+		polled := k.Machine.Now()
+		result := s.call.Line.TryReplacing(ctx, k, s.call.Budget(s.call.MaxWait-s.elapsed()), earlier)
+		if result.Failure == nil {
+			return s.accept(ctx, result, polled)
+		}
+		if s.failure == nil || ctx.Err() == nil { // a try that was cut short tells less than the previous one
+			s.failure = result.Failure
+		}
+
+		found := s.read(ctx, result.Failure, polled)
+		if s.showsSuccess(ctx, found) {
+			return Result{Done: true}
+		}
+		if failure := s.obstacle(found); failure != nil {
+			return failed(failure)
+		}
+		s.holders.record(found, k.Nodes.Rule)
+
+		tried := earlier
+		earlier = found.replaceable(s.call.Began)
+		isNewTick := earlier != "" && tried == "" && ctx.Err() == nil
+		if !isNewTick && !s.Pause(ctx) {
+			return failed(s.lastFailure())
+		}
+	}
+}
+
+func failed(f *lease.Failure) Result { return Result{Failure: f} }
+
+// accept returns the result of a try that has acquired the lock.
+func (s *Standby) accept(ctx context.Context, r line.AcquireResult, polled time.Time) Result {
+	s.holders.change(holder{})
+	if s.holders.deaths < maxDeaths {
+		return Result{AcquireResult: r, Polled: polled}
+	}
+	s.abandon(ctx, r.HeldLock)
+	return failed(&lease.Failure{Reason: lease.Abandoned})
+}
+
+// abandon keeps the lock taken for the rest of the duration, because a replica that has just restarted has seen no holder die.
+func (s *Standby) abandon(ctx context.Context, held line.HeldLock) {
+	k := s.call.Lock
+	ending := lease.Ending{AfterWork: true}
+	if rest := s.restOfDuration(); rest > 0 {
+		ending.Retain = rest
+		ending.Successor = owner.Abandoned(k.Machine.Bytes())
+	}
+	held.Lease.End()
+	s.call.Line.ReleaseAndWakeNext(ctx, k, held, ending) // the call fails in any case
+}
+
+// showsSuccess reports whether a run has succeeded for this call. The client then remembers the retained key.
+func (s *Standby) showsSuccess(ctx context.Context, found sighting) bool {
+	k := s.call.Lock
+	if found.follows(s.holders.latest.value) {
+		return true
+	}
+	covering := found.where(func(key key) bool { return key.covers(s.call.Began) })
+	if !found.leavesNoQuorum(covering, k.Nodes.Rule) { // beside a working quorum, the key can be the rest of a failed retention
+		return false
+	}
+	k.Remember(ctx, found.retained(covering))
+	return true
+}
+
+// obstacle returns why the call must not stand by any longer, or nil.
+func (s *Standby) obstacle(found sighting) *lease.Failure {
+	k := s.call.Lock
+	abandoned := found.where(func(key key) bool { return owner.IsAbandoned(key.value) })
+	switch {
+	case s.failure.Has(lease.Hopeless | lease.DataKey), s.failure.Matches(config.Err):
+		return s.failure
+	case found.leavesNoQuorum(abandoned, k.Nodes.Rule):
+		return &lease.Failure{Reason: lease.Abandoned}
+	case found.outlasts(k.Expiry, k.Nodes.Rule):
+		return &lease.Failure{Reason: lease.Taken, Detail: lease.LongKey, Nodes: s.failure.Nodes, Outvoted: s.failure.Outvoted}
+	}
+	return nil
+}
+
+// Pause waits until the next poll is due. It returns false if the call must end instead.
+func (s *Standby) Pause(ctx context.Context) bool {
+	elapsed := s.elapsed()
+	if elapsed >= s.call.MaxWait {
+		return false
+	}
+	pause := min(elapsed/pauseShare, s.afterJob()/pollsAfterJob, s.holders.latest.nextLook())
+	pause = max(pause, minPause)
+	pause -= s.call.Lock.Machine.N(pause / 3) // standbys that poll together would split the vote
+	chans.SleepEither(min(pause, s.call.MaxWait-elapsed), ctx.Done(), s.call.Closed)
+	return ctx.Err() == nil && !chans.Closed(s.call.Closed)
+}
+
+// lastFailure returns the failure of a call that stops waiting.
+func (s *Standby) lastFailure() *lease.Failure {
+	if chans.Closed(s.call.Closed) {
+		return &lease.Failure{Reason: lease.Closed, Earlier: s.failure}
+	}
+	return s.failure
+}
+
+// TakesOver reports whether the job must wait for one expiry after the lock has been acquired.
+//
+// Exclusion: if the servers have lost the key of a holder, that holder can work for up to one more expiry.
+func (s *Standby) TakesOver() bool { return s.holders.certain }
+
+// Retention returns how long the servers must keep the key of a job that has just succeeded. The tail is the last part of that
+// time, which is beyond the duration of Once. Counted from a late takeover, that duration would swallow the next tick.
+func (s *Standby) Retention() (retain, tail time.Duration) {
+	rest := s.restOfDuration()
+	retain = max(rest, s.afterJob())
+	return retain, retain - rest
+}
+
+// restOfDuration returns what is left of the duration of Once, or 0.
+func (s *Standby) restOfDuration() time.Duration { return max(s.call.Lock.MinHold-s.elapsed(), 0) }
+
+// afterJob returns how long the key of a job is retained at least, so that each standby sees it.
+func (s *Standby) afterJob() time.Duration { return min(s.call.Lock.MinHold, config.MaxAfterJob) }
+
+// elapsed returns the time since the call began.
+func (s *Standby) elapsed() time.Duration { return s.call.Lock.Machine.Now().Sub(s.call.Began) }
