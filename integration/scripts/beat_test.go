@@ -87,3 +87,25 @@ func TestBeatOnAServerThatTellsNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestBeatReportsWhetherReadsPreventAnEviction(t *testing.T) {
+	for memory, want := range map[string]bool{
+		memoryInfo(901, "allkeys-lru"):    true,
+		memoryInfo(901, "volatile-lru"):   true,
+		memoryInfo(901, "allkeys-lfu"):    true,
+		memoryInfo(900, "allkeys-lru"):    false,
+		memoryInfo(901, "noeviction"):     false,
+		memoryInfo(901, "allkeys-random"): false,
+		"":                                false,
+	} {
+		eachHolder(t, func(w *world, of func(protocol.Op) protocol.Request) {
+			w.wantsState(protocol.Yes, of(protocol.Acquire))
+			w.SetInfo("memory", memory)
+			w.SetInfo("keyspace", keyspaceInfo(40000))
+			beat := identifying(of(protocol.Check))
+			w.wants(protocol.Answer{State: protocol.Yes, TTL: 1500 * ms, Server: serverID}, beat)
+			beat.CheckMemory = true
+			w.wants(protocol.Answer{State: protocol.Yes, TTL: 1500 * ms, Server: serverID, NearlyFull: want}, beat)
+		})
+	}
+}

@@ -74,3 +74,7 @@ func TestAssumedErrorOfAClosedClient(t *testing.T) {
 	client.Close()
 	drivertest.AssumeClosed(t, goredis.NewPool(client))
 }
+
+func TestAssumedFieldOfAClosedPool(t *testing.T) {
+	goredistest.AssumeClosed(t, redis.NewClient(&redis.Options{Addr: protocoltest.NewServer(t).Addr()}))
+}

@@ -2,6 +2,7 @@ package goredistest
 
 import (
 	"context"
+	"io"
 	"testing"
 	"time"
 
@@ -79,4 +80,12 @@ func wantYes(ctx context.Context, t *testing.T, node pool.Pool, op protocol.Op, 
 	if a, err := node.Ask(ctx, req); a.State != protocol.Yes {
 		t.Errorf("%v: got %v, %v, want Yes", op, a.State, err)
 	}
+}
+
+// AssumeClosed tests that the driver sees without a command whether a client is closed. It closes the client.
+func AssumeClosed(t *testing.T, client io.Closer) {
+	t.Helper()
+	before := driver.PoolClosed(client)
+	client.Close()
+	drivertest.Assume(t, "Close closes the private channel closedCh of a client's pool", !before && driver.PoolClosed(client), true)
 }

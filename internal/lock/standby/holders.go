@@ -44,7 +44,7 @@ func (h *holders) record(found sighting, rule quorum.Rule) {
 		won := rule.Judge(quorum.Votes{Yes: nodes}) == quorum.Won
 		h.recordValue(value, found.polled, won || len(values) == 1)
 		if won {
-			h.recordWinner(value, found, nodes)
+			h.recordWinner(value, found.lasts(nodes, rule))
 		}
 	}
 }
@@ -64,16 +64,13 @@ func (h *holders) recordValue(value string, now time.Time, undisputed bool) {
 	}
 }
 
-// recordWinner updates h.latest for a value that the given nodes have, which are a quorum.
-func (h *holders) recordWinner(value string, found sighting, nodes quorum.Set) {
+// recordWinner updates h.latest for a value that a quorum has for the given time.
+func (h *holders) recordWinner(value string, ttl time.Duration) {
 	if value != h.latest.value {
 		h.change(holder{value: value})
 	}
-	h.latest.ttl = 0
-	for _, i := range nodes.Nodes() {
-		h.latest.ttl = max(h.latest.ttl, found.keys[i].ttl) // a minority may have missed a renewal
-	}
-	h.latest.longest = max(h.latest.longest, h.latest.ttl)
+	h.latest.ttl = ttl
+	h.latest.longest = max(h.latest.longest, ttl)
 }
 
 // change records that the turn of the latest holder is over.

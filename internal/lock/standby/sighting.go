@@ -97,6 +97,19 @@ func (found sighting) leavesNoQuorum(nodes quorum.Set, rule quorum.Rule) bool {
 	return nodes != 0 && survey.Blocks(rule, nodes|found.failed)
 }
 
+// lasts returns how much longer a quorum of the given nodes has its keys, or 0 if that is unknown. A minority may have missed
+// the latest renewal, or may be alone in having received it.
+func (found sighting) lasts(nodes quorum.Set, rule quorum.Rule) (longest time.Duration) {
+	for _, i := range nodes.Nodes() {
+		ttl := found.keys[i].ttl
+		lasting := nodes & found.where(func(k key) bool { return k.ttl >= ttl })
+		if rule.Judge(quorum.Votes{Yes: lasting}) == quorum.Won {
+			longest = max(longest, ttl)
+		}
+	}
+	return longest
+}
+
 // outlasts reports whether the lock is taken for longer than the expiry, but not retained. Beside a replica that runs the job, a
 // long key on a minority is only a leftover.
 func (found sighting) outlasts(expiry time.Duration, rule quorum.Rule) bool {

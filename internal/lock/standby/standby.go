@@ -43,6 +43,7 @@ type Call struct {
 	Lock    *lease.Lock // its minimum hold is the duration of Once
 	Line    *line.Line
 	Reader  survey.Reader
+	Gate    Gate
 	Closed  <-chan struct{} // is closed together with the Locker
 	Began   time.Time
 	MaxWait time.Duration
@@ -68,26 +69,23 @@ type Result struct {
 
 // Wait polls until the call has the lock, the job has succeeded elsewhere, or the call must end.
 func (s *Standby) Wait(ctx context.Context) Result {
-	k := s.call.Lock
 	earlier := "" // the retained value of an earlier tick
 	for {
-		polled := k.Machine.Now()
-		result := s.call.Line.TryReplacing(ctx, k, s.call.Budget(s.call.MaxWait-s.elapsed()), earlier)
+		result, found := s.poll(ctx, earlier)
 		if result.Failure == nil {
-			return s.accept(ctx, result, polled)
+			return s.accept(ctx, result, found.polled)
 		}
 		if s.failure == nil || ctx.Err() == nil { // a try that was cut short tells less than the previous one
 			s.failure = result.Failure
 		}
 
-		found := s.read(ctx, result.Failure, polled)
 		if s.showsSuccess(ctx, found) {
 			return Result{Done: true}
 		}
 		if failure := s.obstacle(found); failure != nil {
 			return failed(failure)
 		}
-		s.holders.record(found, k.Nodes.Rule)
+		s.holders.record(found, s.call.Lock.Nodes.Rule)
 
 		tried := earlier
 		earlier = found.replaceable(s.call.Began)
@@ -96,6 +94,21 @@ func (s *Standby) Wait(ctx context.Context) Result {
 			return failed(s.lastFailure())
 		}
 	}
+}
+
+// poll tries to acquire the lock, and otherwise reads its keys. A key with the value earlier counts as free.
+func (s *Standby) poll(ctx context.Context, earlier string) (line.AcquireResult, sighting) {
+	leave := s.takeSeat(ctx)
+	defer leave()
+	polled := s.call.Lock.Machine.Now()
+	if chans.Closed(s.call.Closed) {
+		return line.AcquireResult{Failure: &lease.Failure{Reason: lease.Closed}}, sighting{}
+	}
+	result := s.call.Line.TryReplacing(ctx, s.call.Lock, s.call.Budget(s.call.MaxWait-s.elapsed()), earlier)
+	if result.Failure == nil {
+		return result, sighting{polled: polled}
+	}
+	return result, s.read(ctx, result.Failure, polled)
 }
 
 func failed(f *lease.Failure) Result { return Result{Failure: f} }
@@ -166,7 +179,7 @@ func (s *Standby) Pause(ctx context.Context) bool {
 
 // lastFailure returns the failure of a call that stops waiting.
 func (s *Standby) lastFailure() *lease.Failure {
-	if chans.Closed(s.call.Closed) {
+	if chans.Closed(s.call.Closed) && !s.failure.Has(lease.Closed) {
 		return &lease.Failure{Reason: lease.Closed, Earlier: s.failure}
 	}
 	return s.failure

@@ -50,3 +50,7 @@ func TestAssumedErrorOfAClosedClient(t *testing.T) {
 	c.Close()
 	drivertest.AssumeClosed(t, goredis.NewPool(c).(pool.Pool))
 }
+
+func TestAssumedFieldOfAClosedPool(t *testing.T) {
+	goredistest.AssumeClosed(t, client.NewClient(&client.Options{Addr: protocoltest.NewServer(t).Addr()}))
+}
