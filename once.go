@@ -27,16 +27,24 @@ var errUnfinished = errors.New("the job has returned after its context had ended
 // its process dies, a standby runs it. So a nil error means that the job has succeeded, here or elsewhere. The result ran
 // tells whether this call has called job.
 //
-// After a success, the servers retain the lock until the duration d has passed since the call began. They also retain it for
-// 10 s after the job, or for d if that is shorter. Meanwhile, calls return false and nil, and hooks receive a [Skipped] event.
-// The duration d must be at least a second, and longer than the replicas start apart. Half the period is a good choice.
-// A tick is skipped if it comes while the job of the previous tick still runs, or while its lock is retained.
+// A success covers the calls that begin before the job ends, or within the duration d after the successful call began. They
+// return false and nil, and hooks receive a [Skipped] event. A later call is a new tick, and runs the job at once. The duration
+// must be at least a second, and longer than the replicas start apart. Half the period is a good choice.
 //
-// The job runs at least once, and runs do not overlap, under the conditions of Do. A finished job runs again if the servers
-// do not receive or keep the retained key, or if a standby misses it because it is frozen or cut off.
+// The servers retain the lock for that time, and a little longer for the standbys. If a restart or a failover loses the
+// retained key, each replica that has run or skipped the job sets it again, until its Locker is closed.
+//
+// Runs do not overlap, under the conditions of Do. In rare cases, a finished job runs again: see "Repeated jobs" in
+// docs/limits.md.
 //
 // A standby polls about every 2 s. If it takes over from another replica, it holds the lock for one expiry before the job
 // begins, because that replica may still be working. On a server that has just started, Once begins like [Locker.Lead].
+//
+// Once returns a panic of the job as an error, with the stack. A standby that has seen two replicas die in the job does not run
+// it. That call returns an error, and so do all others for the rest of its duration. A replica that stops in order does not count.
+//
+// All replicas must use the same expiry. A key that lasts longer may mark a job that another program has finished, so the call
+// ends at once with [ErrTaken].
 //
 // A call stands by until ctx ends, or until the limit of its own [WithMaxWait]. The error then matches [ErrTaken], or
 // [ErrNoQuorum] in an outage. Pass one period as that limit, or calls pile up while the job keeps failing. A limit from
