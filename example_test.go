@@ -239,7 +239,7 @@ func ExampleMutex_Lock_deadline() {
 	// taken: true
 }
 
-// A Mutex with WithExpiry is not renewed, so it must be extended well before its lock expires.
+// A Mutex with its own WithExpiry is not renewed, so it must be extended well before its lock expires.
 func ExampleMutex_Extend() {
 	ctx := context.Background()
 	mutex := redlatch.New(memory.New()).NewMutex("nightly-report", redlatch.WithExpiry(3*time.Second))

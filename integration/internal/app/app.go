@@ -44,6 +44,7 @@ func WithTimeouts(expiry, nodeTimeout time.Duration) redlatch.Option {
 	return func(m private.Mutex) {
 		redlatch.WithExpiry(expiry)(m)
 		redlatch.WithNodeTimeout(nodeTimeout)(m)
+		m.Terms().Redsync.Expires = true // even from Locker.With, a Mutex sends only the requests that a test asks for
 	}
 }
 

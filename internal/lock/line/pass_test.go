@@ -51,7 +51,7 @@ func moveFarAway(w *locktest.World, changes ...func(*protocol.Request)) {
 		}
 		pools = append(pools, link)
 	}
-	w.Locker = redlatch.New(pools...).With(twoPermits, redlatch.WithExpiry(time.Minute))
+	w.Locker = redlatch.New(pools...).With(twoPermits, redlatch.WithExpiry(time.Minute), locktest.Unrenewed)
 }
 
 func ignorePass(req *protocol.Request) { req.Pass = nil }

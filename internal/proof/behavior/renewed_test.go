@@ -52,7 +52,7 @@ func TestMutexIsRenewedUntilUnlock(t *testing.T) {
 }
 
 func TestMutexThatIsNotRenewed(t *testing.T) {
-	for name, option := range map[string]redlatch.Option{"chosen expiry": redlatch.WithExpiry(locktest.Expiry), "drop-in": locktest.DropIn} {
+	for name, option := range map[string]redlatch.Option{"own expiry": redlatch.WithExpiry(locktest.Expiry), "drop-in": locktest.DropIn} {
 		t.Run(name, func(t *testing.T) {
 			locktest.Run(t, 1, func(w *locktest.World) {
 				w.Must(defaultMutex(w, option).Lock(w.Context()))
@@ -67,6 +67,35 @@ func TestMutexThatIsNotRenewed(t *testing.T) {
 			time.Sleep(locktest.Expiry)
 			w.WantNoKeys()
 		})
+	})
+}
+
+// The expiry of the Locker only decides how long the lock of a dead process stays taken.
+func TestMutexIsRenewedWithTheExpiryOfItsLocker(t *testing.T) {
+	const expiry = 3 * time.Second
+	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+		l := redlatch.New(w.Pools(w.All()...)...).With(redlatch.WithExpiry(expiry))
+		for _, l := range []*redlatch.Locker{l, l.With(redlatch.WithOwner("derived"))} {
+			m := l.NewMutex(locktest.Name)
+			w.Must(m.Lock(w.Context()))
+			time.Sleep(3 * expiry)
+			wantTaken(w)
+			status, err := l.Status(w.Context(), locktest.Name)
+			if err != nil || status.TTL > expiry {
+				w.Errorf("got the time to live %v and %v, want at most %v", status.TTL, err, expiry)
+			}
+			w.Must(m.Unlock(w.Context()))
+		}
+	})
+}
+
+func TestOwnExpiryEndsTheRenewalsBesideThatOfTheLocker(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		expiry := redlatch.WithExpiry(3 * time.Second)
+		l := redlatch.New(w.Pools(0)...).With(expiry)
+		w.Must(l.NewMutex(locktest.Name, expiry).Lock(w.Context()))
+		time.Sleep(3 * time.Second)
+		w.WantNoKeys()
 	})
 }
 

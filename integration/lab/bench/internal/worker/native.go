@@ -29,7 +29,7 @@ const (
 const retention = time.Minute
 
 // OpenNative replaces the peers by the native calls of redlatch and their counterparts in redsync. All of them share one
-// client of go-redis. Unlike the peers of [Worker.Open], they have no WithExpiry, which would keep a Mutex from being renewed.
+// client of go-redis.
 func (w *Worker) OpenNative(server string, _ *None) error {
 	client := redis.NewClient(&redis.Options{Addr: server})
 	locker := redlatch.New(goredis.NewPool(client))
