@@ -20,12 +20,13 @@ func TestLockNamedLikeData(t *testing.T) {
 	suite.OnNodes(t, suite.OneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		admin.All(t, nodes, admin.Command("SET", "cart:7", "three apples"))
 		ctx := t.Context()
-		l := app.Locker(t, nodes).With(app.LongTimeout, redlatch.WithMaxWait(50*time.Millisecond))
+		limit := redlatch.WithMaxWait(50 * time.Millisecond)
+		l := app.Locker(t, nodes).With(app.LongTimeout, limit)
 		work := func(context.Context) error { return nil }
 		for call, err := range map[string]error{
 			"Lock":    l.NewMutex("cart:7").Lock(ctx),
 			"TryLock": l.NewMutex("cart:7").TryLock(ctx),
-			"Lead":    l.Lead(ctx, "cart:7", work),
+			"Lead":    l.Lead(ctx, "cart:7", work, limit),
 			"DoAll":   l.DoAll(ctx, []string{"cart:6", "cart:7"}, work),
 			"reader":  l.Do(ctx, "cart:7", work, redlatch.WithShared()),
 			"token":   l.Do(ctx, "cart:7", work, redlatch.WithFence()),

@@ -3,7 +3,6 @@ package recipes
 import (
 	"context"
 	"errors"
-	"math"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -48,42 +47,6 @@ func TestSetUp(t *testing.T) {
 	})
 	if err != nil {
 		t.Error(err)
-	}
-}
-
-// A wait limit from With ends the call of a follower, unless that call lifts the limit. It does not end a standby of Once.
-func TestWaitLimitOfTheLocker(t *testing.T) {
-	const limit, term = 5 * time.Second, time.Minute
-	for name, test := range map[string]struct {
-		call func(context.Context, *redlatch.Locker, task) error
-		want error
-	}{
-		"Lead": {LeadScheduler, redlatch.ErrTaken},
-		"Lead without the limit": {func(ctx context.Context, l *redlatch.Locker, work task) error {
-			return l.Lead(ctx, "scheduler", work, redlatch.WithMaxWait(math.MaxInt64))
-		}, nil},
-		"Once": {func(ctx context.Context, l *redlatch.Locker, work task) error {
-			_, err := l.Once(ctx, "scheduler", time.Hour, work)
-			return err
-		}, nil},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				server := memory.New()
-				leader, err := redlatch.New(server).Hold(t.Context(), "scheduler")
-				if err != nil {
-					t.Fatal(err)
-				}
-				time.AfterFunc(term, func() { leader.Release() })
-				defer time.Sleep(2 * term)
-
-				limited, ran := redlatch.New(server).With(redlatch.WithMaxWait(limit)), false
-				err = test.call(t.Context(), limited, func(context.Context) error { ran = true; return nil })
-				if !errors.Is(err, test.want) || ran != (test.want == nil) {
-					t.Errorf("got %v, and the work has run: %t, want %v", err, ran, test.want)
-				}
-			})
-		})
 	}
 }
 

@@ -146,7 +146,9 @@ func TestCallsWaitForADataKey(t *testing.T) {
 		"DoAll": func(ctx context.Context, l *redlatch.Locker) error {
 			return l.DoAll(ctx, []string{"a", cartKey}, noWork)
 		},
-		"Lead": func(ctx context.Context, l *redlatch.Locker) error { return l.Lead(ctx, cartKey, noWork) },
+		"Lead": func(ctx context.Context, l *redlatch.Locker) error {
+			return l.Lead(ctx, cartKey, noWork, redlatch.WithMaxWait(limit))
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			locktest.Run(t, 1, func(w *locktest.World) {
