@@ -97,6 +97,7 @@ func (l *Locker) newGroup(names []string, options []Option) *group {
 	g := &group{locks: make([]*renewedLock, len(names))}
 	for _, name := range names {
 		m := l.NewMutex(name, options...)
+		m.leaveMinHoldToWork()
 		switch {
 		case m.latest != nil:
 			m.err = badConfig("WithValue applies to a single lock: use Do or Hold")

@@ -59,6 +59,7 @@ var errNilFunction = badConfig("the function is nil")
 
 // enter acquires the lock, and returns when the work may begin. The result is derived from the context work.
 func (m *Mutex) enter(work context.Context, call *scope.CallContext) (*lockContext, error) {
+	m.leaveMinHoldToWork()
 	if m.terms.Once {
 		return m.standBy(work, call)
 	}

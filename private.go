@@ -31,6 +31,13 @@ func (p *privateMutex) Reacquire(ctx context.Context, lost error) error {
 	return mutexOf(p).reacquire(ctx, lost)
 }
 
+func (p *privateMutex) Abandon(ctx context.Context) {
+	m := mutexOf(p)
+	call := m.locker.begin(ctx)
+	defer call.End()
+	m.releaseAndReport(call, m.current(), lease.Ending{})
+}
+
 func (p *privateMutex) Apply(option func(private.Mutex)) {
 	m := mutexOf(p)
 	if option == nil {

@@ -73,14 +73,17 @@ func (m *Mutex) checkCommonConfig() error {
 	case m.terms.Fenced && !protocol.CanFence(m.engine.Key):
 		return badConfig("WithFence does not support this name: it is empty, or has a closing brace but no hash tag such as {user}")
 	}
-	var ofPermits, ofReaders error
+	var ofPermits, ofReaders, ofMinHold error
 	if m.terms.Permits != 1 {
 		ofPermits = m.checkPermits()
 	}
 	if m.terms.Shared {
 		ofReaders = m.checkShared()
 	}
-	return cmp.Or(ofPermits, ofReaders)
+	if m.own.minHold { // Unlock needs the setting too
+		ofMinHold = m.checkMinHold()
+	}
+	return cmp.Or(ofPermits, ofReaders, ofMinHold)
 }
 
 // hasGivenValue reports whether the latest lock of m comes from WithValue.

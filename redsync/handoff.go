@@ -52,7 +52,7 @@ func (m *Mutex) awaitUnlock(ctx context.Context) error {
 	}
 
 	if m.Until().Equal(until) { // otherwise, a goroutine that shares m has acquired the lock meanwhile
-		m.mutex.Unlock(ctx)
+		private.Of(m.mutex).Abandon(ctx)
 	}
 	if ctx.Err() != nil {
 		return failedIn(ctx, nil)

@@ -30,7 +30,7 @@ type Redsync struct {
 // original redsync, and your own pools, which need not store locks in Redis. Mutexes call the same methods of such a
 // pool's connections as the original does, with arguments of the same types. They also call Get and PTTL, and recover
 // from a panic in these two. Waiting clients poll, and fencing tokens and the restart guard are not available.
-// With a pool of your own, mutexes do not notice a restart of the server either.
+// With a pool of your own, mutexes do not notice a restart of the server either, and cannot keep a minimum hold.
 //
 // The list must contain 1 to 64 pools, all distinct and non-nil. Otherwise, every call that uses a lock returns an
 // error that matches [redlatch.ErrConfig].

@@ -186,7 +186,11 @@ func (m *Mutex) unlockError(ctx context.Context, err error) error {
 	if err == nil || misconfigured(err) {
 		return err
 	}
-	if joined := m.find(ctx, err).join(lost, alreadyExpired); joined != nil {
+	joined := m.find(ctx, err).join(lost, alreadyExpired)
+	switch {
+	case errors.Is(err, redlatch.ErrNotRetained) && !errors.Is(err, redlatch.ErrLost):
+		return errors.Join(redlatch.ErrNotRetained, joined)
+	case joined != nil:
 		return joined
 	}
 	return &unsentError{ErrLockAlreadyExpired, err}

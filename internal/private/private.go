@@ -26,8 +26,8 @@ type Mutex interface {
 	// Apply applies a further option, as redsync's Option.Apply does, and validates the settings again. It must not run
 	// concurrently with a method of the mutex.
 	//
-	// While the mutex holds a valid lock, Apply refuses a nil option, another prefix, permits and readers. The mutex can
-	// still release that lock, but cannot acquire or extend a lock any more.
+	// While the mutex holds a valid lock, Apply refuses a nil option, another prefix, permits, readers and an invalid
+	// minimum hold. The mutex can still release that lock, but cannot acquire or extend a lock any more.
 	Apply(option func(Mutex))
 
 	// Valid returns nil if a quorum of the nodes has the lock's key with the holder's value. Otherwise, it returns the
@@ -41,6 +41,9 @@ type Mutex interface {
 	// Reacquire acquires an expired lock again, unless another client holds it. The argument "lost" is the error from
 	// Extend. If the mutex has no expired lock to reacquire, Reacquire returns that error unchanged.
 	Reacquire(ctx context.Context, lost error) error
+
+	// Abandon is like the mutex's own Unlock, for a lock under which no work has begun. It ignores WithMinHold.
+	Abandon(ctx context.Context)
 }
 
 // A Handle is embedded in a redlatch.Mutex. Its only method is unexported, so the mutex gains no public name.

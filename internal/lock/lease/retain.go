@@ -14,7 +14,7 @@ import (
 func (l *Lease) retain(ctx context.Context, e Ending, handOver bool) (r Release) {
 	start := l.now() // Exclusion: read before sending, so that the lock expires here first (S3)
 	r.send(ctx, l, e, handOver)
-	r.late = !l.Valid()
+	r.late = !l.Until().IsZero() && !l.Valid() // an inherited lock has no known validity before its first extension
 	forfeits := r.tally.Gone() && !l.lock.Once // WithMinHold keeps no lock that was lost
 	if e.Successor == "" && !forfeits {
 		l.rememberRetention(ctx, &r, start.Add(e.Retain))

@@ -119,7 +119,7 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 	options := append([]redlatch.Option{
 		redlatch.WithExpiry(c.Expiry), redlatch.WithGrace(c.Grace + KillMargin), redlatch.WithStartDelay(c.StartDelay),
 		redlatch.WithOwner(holder), redlatch.WithPermits(cmp.Or(c.Permits, 1)), w.observeServers, watchful,
-		redlatch.WithMinHold(c.MinHold), redlatch.WithMaxHold(c.renewalLimit()),
+		redlatch.WithMinHold(c.MinHold.Truncate(time.Millisecond)), redlatch.WithMaxHold(c.renewalLimit()),
 		redlatch.WithHooks(w.onEvent, func(_ context.Context, e redlatch.Event) {
 			if e.Kind == redlatch.Extended {
 				select {

@@ -43,7 +43,8 @@ func (t *retention) retain(c Config, until time.Time) error {
 	defer servers.CloseLocker(ctx, locker, closeTimeout)
 	for {
 		released, next := t.released.Load(), time.Now().Add(retentionTry)
-		held, err := locker.Hold(ctx, c.Name, redlatch.WithMinHold(max(0, time.Until(until))), redlatch.WithRestartGuard(0),
+		rest := max(0, time.Until(until)).Truncate(time.Millisecond) // WithMinHold rejects less than a millisecond
+		held, err := locker.Hold(ctx, c.Name, redlatch.WithMinHold(rest), redlatch.WithRestartGuard(0),
 			redlatch.WithExpiry(c.Expiry), redlatch.WithPermits(max(c.Permits, 1)), redlatch.WithMaxWait(retentionTry))
 		switch {
 		case err == nil:
