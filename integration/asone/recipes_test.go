@@ -206,7 +206,7 @@ func shards(ctx context.Context, w *world) {
 	var running sync.WaitGroup
 	join := func(r *replica) {
 		running.Go(func() {
-			recipes.Spread(ctx, r.locker, n, func(ctx context.Context, shard int) {
+			recipes.Spread(ctx, r.locker, "lock", n, func(ctx context.Context, shard int) {
 				all[shard].enter(1)
 				shares[r.number].Add(1)
 				<-ctx.Done()

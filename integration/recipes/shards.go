@@ -11,24 +11,24 @@ import (
 )
 
 // Spread runs work for this replica's share of the shards, until ctx ends. The work must run until its context is
-// cancelled, and then return promptly.
-func Spread(ctx context.Context, locker *redlatch.Locker, shards int, work func(ctx context.Context, shard int)) error {
-	locker = locker.With(redlatch.WithMaxWait(math.MaxInt64)) // never give up on a shard, even if the Locker has a limit
+// cancelled, and then return promptly. The names of all locks begin with name, so give each set of shards its own.
+func Spread(ctx context.Context, locker *redlatch.Locker, name string, shards int, work func(ctx context.Context, shard int)) error {
+	noLimit := redlatch.WithMaxWait(math.MaxInt64) // even if the Locker has one
 	for ctx.Err() == nil {
 		// Each replica is a reader of this lock, so the number of readers is the number of replicas.
-		err := locker.Do(ctx, "lock:replicas", func(ctx context.Context) (err error) {
+		err := locker.Do(ctx, name+":replicas", func(ctx context.Context) (err error) {
 			replicas, stop := 0, func() {}
 			var status redlatch.Status
-			for status, err = range locker.Watch(ctx, "lock:replicas") {
+			for status, err = range locker.Watch(ctx, name+":replicas") {
 				if status.Readers > 0 && status.Readers != replicas {
 					stop()
 					replicas = status.Readers
-					stop = startShare(ctx, locker, replicas, shards, work)
+					stop = startShare(ctx, locker, name, replicas, shards, work)
 				}
 			}
 			stop()
 			return err
-		}, redlatch.WithShared())
+		}, redlatch.WithShared(), noLimit)
 		if errors.Is(err, redlatch.ErrConfig) || errors.Is(err, redlatch.ErrClosed) {
 			return err
 		}
@@ -37,15 +37,15 @@ func Spread(ctx context.Context, locker *redlatch.Locker, shards int, work func(
 }
 
 // startShare acquires a seat, and then the shards of that seat. With three replicas, seat 1 has the shards 1, 4, 7, ...
-func startShare(ctx context.Context, locker *redlatch.Locker, replicas, shards int, work func(context.Context, int)) (stop func()) {
+func startShare(ctx context.Context, locker *redlatch.Locker, name string, replicas, shards int, work func(context.Context, int)) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var group sync.WaitGroup
 	group.Go(func() {
-		locker.Lead(ctx, "lock:seat", func(ctx context.Context) error {
+		locker.Lead(ctx, name+":seat", func(ctx context.Context) error {
 			seat := redlatch.FromContext(ctx).Permit()
 			for shard := seat; shard < shards; shard += replicas {
 				group.Go(func() {
-					locker.Lead(ctx, "lock:shard:"+strconv.Itoa(shard), func(ctx context.Context) error {
+					locker.Lead(ctx, name+":shard:"+strconv.Itoa(shard), func(ctx context.Context) error {
 						work(ctx, shard)
 						return nil
 					})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -61,7 +62,7 @@ func (f *fleet) join() *member {
 	m.stop = stop
 	var group sync.WaitGroup
 	group.Go(func() {
-		err := Spread(ctx, locker, len(f.running), func(ctx context.Context, shard int) { f.work(ctx, m, shard) })
+		err := Spread(ctx, locker, "lock:mail", len(f.running), func(ctx context.Context, shard int) { f.work(ctx, m, shard) })
 		if !errors.Is(err, context.Canceled) {
 			f.Errorf("got %v, want the end of the context", err)
 		}
@@ -192,15 +193,47 @@ func TestSpreadWithMoreReplicasThanShards(t *testing.T) {
 	})
 }
 
+func TestSetsOfShardsShareALockerAndItsPrefix(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := memory.New()
+		locker := redlatch.New(server).With(redlatch.WithPrefix("app:"))
+		ctx, stop := context.WithCancel(t.Context())
+		var running atomic.Int32
+		var group sync.WaitGroup
+		for _, name := range []string{"lock:mail", "lock:index"} {
+			group.Go(func() {
+				Spread(ctx, locker, name, 3, func(ctx context.Context, _ int) {
+					running.Add(1)
+					<-ctx.Done()
+					running.Add(-1)
+				})
+			})
+		}
+
+		time.Sleep(settleTime)
+		if got := running.Load(); got != 6 {
+			t.Errorf("got %d running shards, want 3 of each set", got)
+		}
+		for key := range server.Keys() {
+			if !strings.HasPrefix(key, "app:lock:") {
+				t.Errorf("got the key %q, want the prefix of the Locker", key)
+			}
+		}
+		stop()
+		group.Wait()
+		locker.Close(t.Context())
+	})
+}
+
 func TestSpreadReturnsFinalErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work := func(ctx context.Context, _ int) { <-ctx.Done() }
-		if err := Spread(t.Context(), redlatch.New(), 2, work); !errors.Is(err, redlatch.ErrConfig) {
+		if err := Spread(t.Context(), redlatch.New(), "lock:mail", 2, work); !errors.Is(err, redlatch.ErrConfig) {
 			t.Errorf("without a server: got %v, want ErrConfig", err)
 		}
 		locker := redlatch.New(memory.New())
 		time.AfterFunc(time.Second, func() { locker.Close(context.Background()) })
-		if err := Spread(t.Context(), locker, 2, work); !errors.Is(err, redlatch.ErrClosed) {
+		if err := Spread(t.Context(), locker, "lock:mail", 2, work); !errors.Is(err, redlatch.ErrClosed) {
 			t.Errorf("after Close: got %v, want ErrClosed", err)
 		}
 	})
