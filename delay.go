@@ -16,8 +16,8 @@ import (
 //
 // All clients of the lock must use this option. The duration must cover the longest expiry of these clients, plus the
 // time for which an old master can go on serving after a failover: see docs/operating.md. With default settings, 16 s
-// cover the automatic failover of a Redis Cluster. The delay does not protect a key that [WithMinHold] retains, so finished
-// work can be repeated.
+// cover the automatic failover of a Redis Cluster. The delay does not protect a retained key, which only running clients
+// set again.
 //
 // [Locker.Do], [Locker.DoAll] and [Locker.Lead] call their function after the delay, and [Locker.Hold] and
 // [Locker.HoldAll] return after it. The delay begins when the last lock is granted, and is never skipped, even with

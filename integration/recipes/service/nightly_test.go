@@ -127,3 +127,41 @@ func TestNightlyRepeatsAJobThatHasFailedInAllReplicas(t *testing.T) {
 		}
 	})
 }
+
+// The job kills each replica that runs it, and a supervisor restarts that replica.
+func TestNightlyMakesNoCrashLoop(t *testing.T) {
+	for _, replicas := range []int{1, 2, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, stop := context.WithTimeout(t.Context(), 48*time.Hour)
+			defer stop()
+			server := memory.New()
+			var deaths atomic.Int64
+			var group sync.WaitGroup
+			for range replicas {
+				group.Go(func() {
+					for ; ctx.Err() == nil; time.Sleep(10 * time.Second) {
+						liveUntilTheJob(ctx, server, &deaths)
+					}
+				})
+			}
+			group.Wait()
+			if got := deaths.Load(); got != 4 {
+				t.Errorf("%d replicas: got %d deaths, want 2 in each of the two nights", replicas, got)
+			}
+		})
+	}
+}
+
+// liveUntilTheJob runs a replica until its job kills it, or ctx ends.
+func liveUntilTheJob(ctx context.Context, server *memory.Node, deaths *atomic.Int64) {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	network := pooltest.Wrap(server)
+	nightly(ctx, redlatch.New(network), func(context.Context) error {
+		time.Sleep(time.Second)
+		deaths.Add(1)
+		network.Refuse(errors.New("the process is dead"))
+		stop()
+		return nil
+	})
+}
