@@ -26,11 +26,12 @@ const runStatuses = `Exit status:
 Redlatch returns the exit status of the command, or 128 plus the number of the
 signal that has cut it short. If redlatch itself fails, the exit status is
 
-      1    another client holds the lock, with -n or -w; -E changes this status
+      1    another client holds the lock, with -n or -w; but with --once, the
+           job has succeeded in another run; -E changes this status
      64    invalid flags or arguments, or NAME is a key that is not a lock
      69    too few servers can grant the lock; if a retry can help, redlatch
            first retries for up to --expiry, or with --once until -w ends
-     75    the lock was lost, or the command of --once was stopped and exited 0
+     75    the lock was lost; with --once, the job was stopped, or still runs
     124    the command, or a process that it has left, was ended by --max-hold
     126    the command cannot be run
     127    the command was not found`

@@ -54,7 +54,7 @@ func newRun() *cobra.Command {
 	flags.SetInterspersed(false) // flags after COMMAND are passed to COMMAND
 	flags.BoolVarP(&f.nonblock, "nonblock", "n", false, "fail at once if the lock is held")
 	flags.VarP(&f.wait, "wait", "w", "wait for a holder for at most this many `seconds` (default: no limit)")
-	flags.VarP(&integer{&f.conflict, 0, 255}, "conflict-exit-code", "E", "the exit `status` if another client holds the lock")
+	flags.VarP(&integer{&f.conflict, 0, 255}, "conflict-exit-code", "E", "the exit `status` if the lock is held, or the job of --once is done")
 	flags.StringVarP(&f.shell, "command", "c", "", "run this `text` with sh, or with bash if SHELL names it")
 	flags.Var(&f.once, "once", "stand by until one host has succeeded; skip for `seconds` from its start")
 	flags.BoolVarP(&f.shared, "shared", "s", false, "run as a reader, beside other readers")
@@ -235,7 +235,9 @@ func (f *runFlags) status(result hold.Result, err error) error {
 		return &statusError{statusLost, err}
 	case errors.Is(err, redlatch.ErrLost): // must precede ErrNoQuorum, because an error can match both
 		return &statusError{statusLost, fmt.Errorf("%s: %w", ending, err)}
-	case errors.Is(err, redlatch.ErrTaken):
+	case errors.Is(err, redlatch.ErrTaken) && f.once > 0: // -E 0 must not report an unfinished job as a success
+		return &statusError{status: statusLost}
+	case errors.Is(err, redlatch.ErrTaken), errors.Is(err, hold.ErrDone):
 		return &statusError{status: f.conflict} // like flock, print no message
 	case errors.Is(err, hold.ErrNoQuorum), errors.Is(err, redlatch.ErrNoQuorum):
 		return &statusError{statusNoQuorum, err}

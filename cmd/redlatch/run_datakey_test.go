@@ -13,7 +13,7 @@ func TestRunRefusesDataKey(t *testing.T) {
 	server := useServer(t)
 	server.Set("string", "the last report")
 	server.HSet("hash", "rows", "7")
-	limited := []string{"-n", "-n -E 0", "-w 0.2", "-s -n", "-s -w 0.2", "--once 5m -n", "--once 5m -w 0.2"}
+	limited := []string{"-n", "-n -E 0", "-w 0.2", "-s -n", "-s -w 0.2", "--once 5m -n", "--once 5m -n -E 0", "--once 5m -w 0.2"}
 	for _, test := range []struct {
 		name, cause string
 		flags       []string

@@ -17,6 +17,5 @@ Redlatch cannot end a job behind a client such as docker exec, kubectl exec or
 ssh, so the job can continue without the lock. Run redlatch on the far side.
 In a systemd unit, set KillMode=mixed, or the command receives SIGTERM twice.
 
-The manual covers variables, signals, the terminal, failovers and addresses.
-To read it, run 'man redlatch-run' or 'redlatch help run'.
+For the whole manual, run 'man redlatch-run' or 'redlatch help run'.
 `

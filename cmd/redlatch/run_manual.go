@@ -190,6 +190,9 @@ const runExamples = `  # Wait for the lock, and then run the script.
   # every 10 minutes.
   redlatch run --once 5m -w 10m clean-up -- ./clean-up.sh
 
+  # The same, but also exit with 0 if another host has finished the job.
+  redlatch run --once 5m -w 10m -E 0 clean-up -- ./clean-up.sh
+
   # Run one migration at a time, even through a failover
   # of a Redis Cluster.
   redlatch run --start-delay 38 schema -- ./migrate.sh

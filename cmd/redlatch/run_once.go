@@ -8,22 +8,29 @@ import "time"
 const onceHelp = `With --once, several hosts start the same job at the same time, as from their
 crontabs. One host runs the command, and the others stand by until it has
 succeeded. If the command fails or is stopped, or if its host dies or loses the
-lock, a standby runs the command. So the status 0 means that the job has
-succeeded, here or elsewhere. A host whose command has failed exits with that
-status, and does not try again.
+lock, a standby runs the command. A host whose command has failed exits with
+that status, and does not try again.
+
+The status 0 means that the command has succeeded in this run. If the job has
+succeeded in another run, the status is 1, or that of -E. So a step after &&
+runs only on the host that has done the work. For a supervisor that takes 1 for
+a failure, such as Kubernetes or systemd, pass -E 0. The status 0 then means
+that the job has succeeded, here or elsewhere.
 
 After a success, the servers retain the lock until the time of --once has passed
 since that run began. They also retain it for 10 seconds after the command, or
-for the time of --once if that is shorter. Meanwhile, other runs exit with 0.
+for the time of --once if that is shorter. Meanwhile, other runs skip the job.
 Half the period of the job is a good value. The job runs at least once: it runs
 again if its host dies or is cut off just after the work, if the servers lose
 the retained lock, or if a standby is frozen or cut off for that time.
 
 A standby asks the servers about every 2 seconds, even through an outage, until
--w ends. The status is then 1, or 69 in an outage. Pass one period to -w, or the
-runs pile up while the job hangs. If a standby takes over, it holds the lock for
-one --expiry before it starts the command, because the other host may still be
-working. Without a terminal or -v, redlatch prints nothing about either.
+-w ends. The status is then 75, whatever -E says, or 69 in an outage. The same
+applies if -n finds the job running. Pass one period to -w, or the runs pile up
+while the job hangs. If a standby takes over, it holds the lock for one --expiry
+before it starts the command, because the other host may still be working.
+Without a terminal or -v, redlatch prints nothing about standing by, skipping
+the job, or taking over.
 
 A command that exits with 0 after INT, TERM, HUP or QUIT has not finished, so
 the status is 75, and a standby takes over. That includes Ctrl-C, and a signal
@@ -37,7 +44,7 @@ Kubernetes, use a preStop hook that sleeps for as long as the job can take, and
 a longer terminationGracePeriodSeconds. In a systemd unit, use
 KillSignal=SIGCONT and a long TimeoutStopSec.
 
---once cannot be combined with --min-hold, --permits, --shared or -E 0.`
+--once cannot be combined with --min-hold, --permits or --shared.`
 
 // checkOnce returns a *usageError if --once is too short, or conflicts with another flag.
 func (f *runFlags) checkOnce() error {
@@ -51,8 +58,6 @@ func (f *runFlags) checkOnce() error {
 		return usageErrorf("--once cannot be combined with --permits %d: leave out one of them", f.permits)
 	case f.shared:
 		return usageErrorf("--once cannot be combined with --shared: leave out one of them")
-	case f.conflict == 0:
-		return usageErrorf("--once cannot be combined with -E 0: leave out -E, since the status 0 means that the job has succeeded")
 	}
 	return nil
 }

@@ -17,7 +17,6 @@ func TestOnceUsage(t *testing.T) {
 		"--once 5m --min-hold 1m": "--once cannot be combined with --min-hold 60",
 		"--once 5m --permits 2":   "--once cannot be combined with --permits 2",
 		"--once 5m -s":            "--once cannot be combined with --shared",
-		"--once 5m -n -E 0":       "--once cannot be combined with -E 0",
 	} {
 		wantPassages(t, outputOf(t, statusUsage, strings.Fields("run job "+args+" true")...), want)
 	}
@@ -26,7 +25,7 @@ func TestOnceUsage(t *testing.T) {
 	}
 }
 
-// The command is false, so the status 0 shows that it has not run.
+// The command exits with 3, so each other status shows that it has not run.
 func TestOnceBesideAnotherHost(t *testing.T) {
 	const holder = "web-1/42/ABCDEFGHIJKLMNOPQRSTUVQ="
 	for _, test := range []struct {
@@ -34,19 +33,32 @@ func TestOnceBesideAnotherHost(t *testing.T) {
 		status       int
 		output       string
 	}{
-		{holder + "/retained", "", 0, ""},
-		{holder + "/retained", "-n --permits 1", 0, ""},
-		{holder + "/retained", "--once 1m", 0, "redlatch: warning: --once 300 has no effect, because --once 60 follows\n"},
-		{holder, "-n", 1, ""},
-		{holder, "-w 0.2 -E 7", 7, ""},
+		{holder + "/retained", "", 1, ""},
+		{holder + "/retained", "-E 0", 0, ""},
+		{holder + "/retained", "-w 60 -E 7", 7, ""},
+		{holder + "/retained", "-n --permits 1", 1, ""},
+		{holder + "/retained", "-n -E 0", 0, ""},
+		{holder + "/retained", "--once 1m", 1, "redlatch: warning: --once 300 has no effect, because --once 60 follows\n"},
+		{holder, "-n", statusLost, ""},
+		{holder, "-n -E 0", statusLost, ""},
+		{holder, "-w 0.2 -E 0", statusLost, ""},
+		{holder, "-w 0.2 -E 7", statusLost, ""},
 	} {
 		server := useServer(t)
 		server.Set("job", test.value)
 		server.SetTTL("job", time.Hour)
-		if got := outputOf(t, test.status, strings.Fields("run --once 5m "+test.flags+" job false")...); got != test.output {
+		args := append(strings.Fields("run --once 5m "+test.flags+" job -c"), "exit 3")
+		if got := outputOf(t, test.status, args...); got != test.output {
 			t.Errorf("%+v: got %q", test, got)
 		}
 	}
+}
+
+// -E describes only a job that has succeeded in another run.
+func TestOnceFailsDespiteConflictStatusZero(t *testing.T) {
+	server := useServer(t)
+	server.Close()
+	outputOf(t, statusNoQuorum, "run", "--once", "5m", "-n", "-E", "0", "job", "true")
 }
 
 // A standby shows the holder and its own takeover. Ctrl-C then leaves the job to another host.

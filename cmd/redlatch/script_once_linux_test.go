@@ -33,6 +33,21 @@ func TestOnceRetainsOnlyASuccess(t *testing.T) {
 	}
 }
 
+// The step after && runs only on the host that has done the work, so no standby replaces the backup by its empty output.
+func TestOnceBeforeAnotherStep(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, map[string]string{"dump": `touch began; until [ -e finish ]; do sleep 0.01; done; echo rows`})
+	const line = `$redlatch run --once 1h job sh dump >tmp%d && mv tmp%[1]d backup; echo $? >status%[1]d`
+	h.start(fmt.Sprintf(line, 1))
+	h.awaitFile("began")
+	h.start(fmt.Sprintf(line, 2))
+	h.touch("finish")
+	if worker, standby := h.number("status1"), h.number("status2"); worker != 0 || standby != 1 {
+		t.Errorf("got the statuses %d and %d, want 0 and 1", worker, standby)
+	}
+	h.want("backup", "rows\n")
+}
+
 func TestOnceAfterASignal(t *testing.T) {
 	t.Parallel()
 	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT} {

@@ -15,7 +15,7 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
-      backoffLimit: 3 # retries a failed script, and the exit statuses 1, 69, 75 and 124
+      backoffLimit: 3 # retries a failed script, and the exit statuses 69, 75 and 124
       activeDeadlineSeconds: 36000
       template:
         spec:
@@ -30,6 +30,7 @@ spec:
                 - --once=12h # half the period
                 - --wait=7h # stand by for at most one period, and leave time for --max-hold before activeDeadlineSeconds
                 - --max-hold=2h
+                - --conflict-exit-code=0 # -E 0: this Job also succeeds if another pod has written the report
                 - nightly-report
                 - --
                 - /report.sh

@@ -78,6 +78,8 @@ var (
 	ErrNotRun = errors.New("the command cannot be run")
 	// ErrNotStarted means that the delay before the command was cut short, usually because the lock was lost.
 	ErrNotStarted = errors.New("the command was not started")
+	// ErrDone means that the job of Config.Once has succeeded in another run, so the command was not started.
+	ErrDone = errors.New("the job has succeeded in another run")
 	// ErrStopped means that the command of Config.Once has exited with 0 after a signal, as many do when they stop early.
 	ErrStopped = errors.New("the command has exited with 0, but the job has received a signal, so it does not count as finished")
 )
@@ -95,8 +97,8 @@ var (
 //
 // If the terminal has sent a signal only to the command, Run finally sends it to the group of this process.
 //
-// With Config.Once, Run stands by instead of waiting in the queue. If the job has succeeded elsewhere, Run returns the
-// result of a command that has exited with 0. If its own command does so after a signal, Run returns ErrStopped.
+// With Config.Once, Run stands by instead of waiting in the queue. If the job has succeeded elsewhere, Run returns
+// ErrDone. If its own command exits with 0 after a signal, Run returns ErrStopped.
 //
 // Otherwise, if the command was not started, Run returns one of these errors:
 //
@@ -149,7 +151,7 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 	w.end()
 	switch {
 	case err == dropin.ErrDone:
-		err = context.Cause(ctx) // nil, unless a signal has arrived
+		err = cmp.Or(context.Cause(ctx), ErrDone) // a signal goes first
 	case err != nil:
 		err = w.errorOf(err)
 		w.reportDoubtfulHolder(err)

@@ -40,14 +40,14 @@ func TestStandby(t *testing.T) {
 		earliest time.Duration
 		lines    []string
 	}{
-		"success elsewhere":     {-1, steps{10: set(retained)}, nil, 10 * time.Second, nil},
+		"success elsewhere":     {-1, steps{10: set(retained)}, ErrDone, 10 * time.Second, nil},
 		"takeover":              {-1, nil, ErrNotRun, 50 * time.Second, nil},
 		"end of the wait":       {10 * time.Second, nil, redlatch.ErrTaken, 10 * time.Second, nil},
 		"signal":                {-1, steps{10: set(working)}, context.DeadlineExceeded, 5 * time.Minute, nil},
 		"long outage":           {-1, steps{10: down, 200: up}, ErrNotRun, 230 * time.Second, []string{outage}},
 		"outage until the end":  {3 * time.Minute, steps{10: down}, ErrNoQuorum, 3 * time.Minute, []string{outage + " for 2m"}},
 		"loss, then a takeover": {-1, steps{30: func(s *fakeServer) { s.store(working, time.Minute) }}, ErrNotRun, 2 * time.Minute, nil},
-		"loss, then a success":  {-1, steps{30: set(retained)}, nil, 30 * time.Second, nil},
+		"loss, then a success":  {-1, steps{30: set(retained)}, ErrDone, 30 * time.Second, nil},
 		"loss, then a holder":   {3 * time.Minute, steps{30: set(working)}, redlatch.ErrTaken, 3 * time.Minute, nil},
 		"loss, then an outage":  {3 * time.Minute, steps{30: down}, ErrNoQuorum, 3 * time.Minute, []string{outage}},
 		"loss after the wait":   {25 * time.Second, steps{30: set(working)}, ErrNotStarted, 30 * time.Second, nil},
