@@ -183,6 +183,7 @@ func (f *runFlags) config(name string, arguments []string) (hold.Config, error) 
 		MaxHold: time.Duration(f.maxHold), StartDelay: time.Duration(f.delay), NoFence: f.noFence || f.shared, Shared: f.shared,
 		Once: time.Duration(f.once), LeavesProcesses: isOn(f.flags, "close"),
 		Watchdog: helper(self, job.WatchdogName),
+		Founder:  func() *exec.Cmd { return helper(self, job.FounderName) },
 		Witness:  func() *exec.Cmd { return helper(self, job.WitnessName) },
 	}, nil
 }

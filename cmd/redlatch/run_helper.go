@@ -39,6 +39,7 @@ func helper(program, name string) *exec.Cmd {
 func newHelpers() []*cobra.Command {
 	return []*cobra.Command{
 		newHelper(job.WatchdogName, "Kill the command of redlatch run after redlatch was killed", func() { job.Watch(os.Stdin) }),
+		newHelper(job.FounderName, "Create the process group for the command of redlatch run", func() { job.Found(os.Stdin, os.Stdout) }),
 		newHelper(job.WitnessName, "Notice Ctrl-C and Ctrl-Z for redlatch run", func() { job.Witness(os.Stdin, os.Stdout) }),
 	}
 }

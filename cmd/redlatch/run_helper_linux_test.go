@@ -12,7 +12,7 @@ import (
 func TestStandbyOutlivesItsProgram(t *testing.T) {
 	helpers := map[string]map[string]string{
 		"without a terminal": {"watchdog watchdog": "watchdog"},
-		"in a terminal":      {"watchdog watchdog": "watchdog", "witness witness": "witness"},
+		"in a terminal":      {"watchdog watchdog": "watchdog", "founder founder": "founder", "witness witness": "witness"},
 	}
 	for name, launch := range launchers {
 		t.Run(name, func(t *testing.T) {
@@ -36,7 +36,7 @@ func TestStandbyOutlivesItsProgram(t *testing.T) {
 func (h *host) helperNames() map[string]string {
 	names := make(map[string]string)
 	for pid, line := range h.processes() {
-		if strings.HasSuffix(line, " watchdog") || strings.HasSuffix(line, " witness") {
+		if strings.HasSuffix(line, " watchdog") || strings.HasSuffix(line, " founder") || strings.HasSuffix(line, " witness") {
 			name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
 			names[line] = strings.TrimSpace(string(name))
 		}

@@ -15,13 +15,18 @@ Cron jobs:
 
 The command:
 
-The command runs in its own process group, and without a shell unless you use -c
+The command runs in a new process group, and without a shell unless you use -c
 or a script without #!. If PATH is not set, redlatch searches /usr/local/bin,
 /usr/bin and /bin.
 
+As with flock(1), the command does not lead its group. So "redlatch run NAME
+setsid JOB" holds the lock for the job, and returns the job's status. To signal
+its group, a script uses "kill 0", not "kill -- -$$".
+
 Redlatch holds the lock until all processes of the command have ended. On Linux,
 they include those in other process groups, as below timeout(1) or set -m. On
-other systems, they are only the command's own group.
+other systems, they are only the group in which the command starts, and one that
+the command creates for itself.
 
 If the command exits by itself, its remaining processes keep the lock until they
 end, as with flock(1). After --grace, redlatch names one of them on stderr. Only
@@ -83,11 +88,11 @@ background may skip its prompt. To prevent that, begin the command with stty:
 
 Processes that redlatch cannot end:
 
-If the command exits by itself, a daemon that has called setsid continues
-without the lock. But if a signal, a loss or --max-hold stops the command,
-redlatch also ends its processes in other sessions. That includes both a step
-below su -c and a daemon. It spares only a daemon that a trap starts after a
-signal from redlatch.
+If the command exits by itself, a daemon that has forked and called setsid, as
+with setsid -f, continues without the lock. But if a signal, a loss or
+--max-hold stops the command, redlatch also ends its processes in other
+sessions. That includes both a step below su -c and a daemon. It spares only a
+daemon that a trap starts after a signal from redlatch.
 
 A job behind a client such as docker exec, kubectl exec or ssh outlives that
 client. Run redlatch on the far side instead.

@@ -87,7 +87,7 @@ func TestOnceAfterCtrlC(t *testing.T) {
 			h := newHost(t, map[string]string{"script": stoppable})
 			s := h.terminal(prefix + runOnce)
 			s.waitFor("ready")
-			h.awaitWitnessIn(h.number("pid"))
+			h.awaitWitnessIn(s.foreground())
 			s.typeText(ctrlC)
 			h.wantStatus(statusLost)
 		})

@@ -88,10 +88,17 @@ func TestTerminalReturnsFromJobControl(t *testing.T) {
 	s.waitFor("got one")
 }
 
-// awaitForeground waits until a process with the given command line leads the foreground group of the terminal.
+// awaitForeground waits until a process with the given command line is in the foreground group of the terminal.
 func (h *host) awaitForeground(s *terminalSession, line string) {
 	h.Helper()
-	h.await(line+" in the foreground", func() bool { return h.processes()[s.foreground()] == line })
+	h.await(line+" in the foreground", func() bool {
+		for pid, its := range h.processes() {
+			if group, _ := syscall.Getpgid(pid); its == line && group == s.foreground() {
+				return true
+			}
+		}
+		return false
+	})
 }
 
 // awaitWitnesses waits until each witness has left its own process group for that of its command. A test can press a key

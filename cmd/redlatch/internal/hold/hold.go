@@ -51,6 +51,7 @@ type Config struct {
 
 	Signals  <-chan os.Signal // the signals that Run forwards to the command
 	Watchdog *exec.Cmd        // starts the watchdog process, which must call job.Watch
+	Founder  func() *exec.Cmd // returns a new command that calls job.Found
 	Witness  func() *exec.Cmd // returns a new command that calls job.Witness
 
 	Err      io.Writer // for warnings and other messages

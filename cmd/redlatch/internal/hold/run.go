@@ -80,7 +80,7 @@ func (r *run) run(p program.Program) error {
 	}
 	err = p.Start(func(cmd *exec.Cmd) (err error) {
 		cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = environment, os.Stdin, os.Stdout, os.Stderr
-		r.job, err = job.Start(held, cmd, witness)
+		r.job, err = job.Start(held, cmd, r.Founder(), witness)
 		return err
 	})
 	if err != nil {

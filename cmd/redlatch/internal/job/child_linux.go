@@ -19,12 +19,12 @@ func endWithParent(attributes *syscall.SysProcAttr) {
 	unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 }
 
-// resumeWithoutParent makes Linux continue a stopped witness when this process ends, because the watchdog waits for it.
+// resumeWithoutParent makes Linux continue a stopped helper when this process ends, because the watchdog waits for a witness.
 func resumeWithoutParent(attributes *syscall.SysProcAttr) { attributes.Pdeathsig = syscall.SIGCONT }
 
 // protected looks for a descendant that this process is not permitted to signal. It returns the name of that
 // descendant, or "" if there is none.
-func protected(int) string { return protectedBelow("self") }
+func protected(_, _ int) string { return protectedBelow("self") }
 
 func protectedBelow(process string) string {
 	lists, _ := filepath.Glob("/proc/" + process + "/task/*/children")

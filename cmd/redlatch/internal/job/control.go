@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -16,20 +17,24 @@ import (
 // A control shares the terminal between the program's group and the group of this process, whose other members are the
 // [peers]. Only one group can be in the foreground.
 //
-// Unless the peers are active, the program has the terminal from the start. A [witness] then notices the signals that waiting
+// Unless the peers are active, the program has the terminal from the start. A witness then notices the signals that waiting
 // peers miss. With active peers, the terminal stays with this process's group, and this process forwards the terminal's
 // signals. The system stops a group that uses the terminal from the background, and the control then moves the terminal to
 // that group.
 //
-// Without a terminal, a control does nothing. It is not safe for concurrent use.
+// Without a terminal, a control only starts the program. It is not safe for concurrent use.
 type control struct {
 	terminal *terminal
 	signals  chan os.Signal   // the arguments of receive
 	checks   <-chan time.Time // when to call check
 	stopper  stopper
 
+	looks     <-chan time.Time // when to call look
+	lookPause time.Duration    // the pause before that call
+
 	peers          peers
-	witness        witness
+	founder        helper
+	witness        helper
 	witnessCommand func() *exec.Cmd
 	observations
 
@@ -38,7 +43,10 @@ type control struct {
 	ctrlC  chan CtrlC
 	hangUp chan struct{}
 
-	program   int            // the program's process group, or 0 after the program's end
+	program int // the program's ID, or 0 after its end
+	founded int // the process group in which the program has started
+	group   int // the process group in which the program was last seen
+
 	stopping  syscall.Signal // the argument of requestStop until this process resumes, or 0
 	stopBegan time.Time      // when requestStop was called
 	rechecks  int            // how many more checks look for a process that has stopped late
@@ -91,7 +99,7 @@ func (c *control) close() {
 
 // start starts the program. If the program is to have the terminal, it has it before its first instruction, because some
 // programs skip their prompts if they find themselves in the background.
-func (c *control) start(cmd *exec.Cmd) error {
+func (c *control) start(cmd, founder *exec.Cmd) error {
 	inForeground := c.terminal != nil && c.peers != activePeers && c.terminal.group() == ownGroup()
 	if inForeground {
 		cmd.SysProcAttr.Foreground = true
@@ -99,35 +107,41 @@ func (c *control) start(cmd *exec.Cmd) error {
 		// A Ctrl-Z just before the child's exec would block the start forever.
 		defer time.AfterFunc(stopTimeout, c.terminal.resumeForeground).Stop()
 	}
-	if err := startMarked(cmd); err != nil {
+	if err := c.startInGroup(cmd, founder); err != nil {
 		if inForeground { // the child has taken the terminal before its exec has failed
 			c.takeTerminal()
 		}
 		c.witness.dismiss()
 		return err
 	}
-	c.program = cmd.Process.Pid
-	c.witness.join(c.program)
+	c.witness.join(c.group)
+	if c.terminal != nil {
+		c.look()
+	}
 	return nil
 }
 
-// programEnded takes the terminal back, and ends the witness, so that no search mistakes it for a leftover. It returns the
-// result of terminalSignal.
+// programEnded takes the terminal back, and ends the helpers, so that no search mistakes them for leftovers. It returns
+// the result of terminalSignal.
 func (c *control) programEnded(status syscall.WaitStatus) syscall.Signal {
 	hadTerminal := c.reclaim()
+	c.founder.dismiss()
 	if c.witness.pid != 0 {
 		c.witness.dismiss()
 		c.witnessEnded()
 	}
-	c.program, c.checks = 0, nil
+	c.program, c.checks, c.looks = 0, nil, nil
 	return c.terminalSignal(status, hadTerminal)
 }
 
 // programStopped handles a signal that has stopped the program. Unless the terminal has sent that signal, the program
 // stays stopped until another process resumes it.
 func (c *control) programStopped(ctx context.Context, by syscall.Signal) {
+	if c.terminal == nil {
+		return
+	}
+	c.followMove()
 	switch {
-	case c.terminal == nil:
 	case c.stopping != 0:
 		c.completeStop(ctx)
 	case by == syscall.SIGTTIN, by == syscall.SIGTTOU:
@@ -144,7 +158,7 @@ func (c *control) programStopped(ctx context.Context, by syscall.Signal) {
 func (c *control) programNeedsTerminal(ctx context.Context, by syscall.Signal) {
 	time.Sleep(settleTime)
 	c.rechecks = rechecks
-	if front := c.terminal.group(); front == ownGroup() || front == c.program {
+	if front := c.terminal.group(); front == ownGroup() || front == c.group {
 		c.lend()
 		c.signalProgram(syscall.SIGCONT) // even if ctx is done, because a trap can reset the terminal
 		return
@@ -159,7 +173,7 @@ func (c *control) programNeedsTerminal(ctx context.Context, by syscall.Signal) {
 // group that has no parent in its session.
 func (c *control) leaveSession() {
 	own := ownGroup()
-	syscall.Setpgid(0, c.program) // the leader of a group cannot start a session
+	syscall.Setpgid(0, c.group) // the leader of a group cannot start a session
 	if _, err := unix.Setsid(); err == nil {
 		return
 	}
@@ -249,13 +263,14 @@ func (c *control) resume(ctx context.Context, inForeground bool) {
 // lend brings the program's group to the foreground if the group of this process is there.
 func (c *control) lend() {
 	if c.program != 0 && c.terminal.group() == ownGroup() {
-		c.terminal.setForeground(c.program)
+		c.terminal.setForeground(c.group)
 	}
 }
 
-// reclaim undoes lend. It returns false if the program's group is not in the foreground.
+// reclaim undoes lend. It returns false if none of the program's groups is in the foreground.
 func (c *control) reclaim() bool {
-	if c.program == 0 || c.terminal.group() != c.program {
+	front := c.terminal.group()
+	if c.program == 0 || !slices.Contains([]int{c.founded, c.program, c.group}, front) {
 		return false
 	}
 	c.takeTerminal()
@@ -263,14 +278,18 @@ func (c *control) reclaim() bool {
 }
 
 // takeTerminal brings the group of this process to the foreground.
-func (c *control) takeTerminal() {
+func (c *control) takeTerminal() { c.moveTerminal(ownGroup()) }
+
+// moveTerminal brings a group to the foreground, even if this process is in the background.
+func (c *control) moveTerminal(group int) {
 	signal.Ignore(syscall.SIGTTOU) // only then can a process change the foreground from the background
 	defer signal.Notify(c.signals, syscall.SIGTTOU)
-	c.terminal.setForeground(ownGroup())
+	c.terminal.setForeground(group)
 }
 
+// signalProgram sends a signal to the program's groups, unless the program has ended.
 func (c *control) signalProgram(s syscall.Signal) {
 	if c.program != 0 {
-		groupID{id: c.program}.signal(s)
+		signalGroups(s, c.founded, c.program)
 	}
 }

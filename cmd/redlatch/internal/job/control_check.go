@@ -20,12 +20,12 @@ func (c *control) check(ctx context.Context) {
 			syscall.Kill(wholeGroup, syscall.SIGCONT)
 		}
 	case front == ownGroup():
-		c.checkBackground(processesOf(c.program))
-	case front == c.program && c.ignoresCtrlZ():
+		c.checkBackground(processesOf(c.group))
+	case front == c.group && c.ignoresCtrlZ():
 		c.passOnCtrlZ(ctx)
-	case front == c.program && c.rechecks > 0:
+	case front == c.group && c.rechecks > 0:
 		c.rechecks--
-		for _, p := range processesOf(c.program) {
+		for _, p := range processesOf(c.group) {
 			if p.stopped && p.pid != c.program { // it has stopped itself after the move, as sudo can
 				syscall.Kill(p.pid, syscall.SIGCONT)
 				c.woken = append(c.woken, p.identity)
@@ -38,7 +38,7 @@ func (c *control) check(ctx context.Context) {
 // the program, check can continue that child by mistake. The child would then work while the lock is not renewed.
 func (c *control) repeatStop() {
 	stillRuns := func(p process) bool { return !p.stopped && slices.Contains(c.woken, p.identity) }
-	if len(c.woken) > 0 && slices.ContainsFunc(processesOf(c.program), stillRuns) {
+	if len(c.woken) > 0 && slices.ContainsFunc(processesOf(c.group), stillRuns) {
 		c.signalProgram(syscall.SIGTSTP)
 		c.rechecks = rechecks // a process that is still handling the first signal stops again after fg
 	}

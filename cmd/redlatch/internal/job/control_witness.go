@@ -29,12 +29,12 @@ type observations struct {
 func (c *control) observe() {
 	if c.witness.killedBy == syscall.SIGINT { // the user can press Ctrl-C again
 		c.witness = startWitness(c.witnessCommand())
-		c.witness.join(c.program)
+		c.witness.join(c.group)
 	}
 	if c.witness.pid == 0 || c.dropMisledWitness() {
 		return
 	}
-	if c.terminal.settings() != c.settings && c.terminal.group() == c.program {
+	if c.terminal.settings() != c.settings && c.terminal.group() == c.group {
 		c.interactive = true
 	}
 	c.listedBefore = c.listedLast
@@ -47,16 +47,19 @@ func (c *control) dropMisledWitness() bool {
 	if !hasPrivateSignals(c.program) {
 		return false
 	}
-	c.witness.dismiss()
-	c.witness = witness{}
+	c.dropWitness()
 	return true
+}
+
+// dropWitness ends the witness for good.
+func (c *control) dropWitness() {
+	c.witness.dismiss()
+	c.witness = helper{}
 }
 
 // witnessChanged handles a stop or the end of the witness.
 func (c *control) witnessChanged(status syscall.WaitStatus) {
-	if !status.Stopped() {
-		c.witness.ended(status)
-	}
+	c.witness.changed(status)
 	switch {
 	case c.dropMisledWitness():
 	case !status.Stopped():
@@ -108,7 +111,7 @@ func (c *control) ignoresCtrlZ() bool {
 // long as the program does.
 func (c *control) passOnCtrlZ(ctx context.Context) {
 	stoppedProgram := func(p process) bool { return p.pid == c.program && p.stopped }
-	if slices.ContainsFunc(processesOf(c.program), stoppedProgram) { // by SIGSTOP, before the witness
+	if slices.ContainsFunc(processesOf(c.group), stoppedProgram) { // by SIGSTOP, before the witness
 		c.programStopped(ctx, syscall.SIGTSTP)
 		return
 	}

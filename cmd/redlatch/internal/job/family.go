@@ -3,7 +3,6 @@
 package job
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -13,14 +12,17 @@ import (
 )
 
 // A family describes the processes of a job, so that both the job's parent and the watchdog can find them. On Linux, they
-// are the program and its descendants, except for daemons. On other systems, they are the program's process group. The zero
+// are the program and its descendants, except for daemons. On other systems, they are the program's groups. The zero
 // value has no processes. A family is not safe for concurrent use.
 //
 // Both a daemon and a step below su -c have a session of their own, but the step has a parent in the job that waits for it.
 // A signal can end that parent, so the search for a signal claims the sessions of all orphans too. After such a search, or
 // after the program has finished, the other searches spare each new orphan as a daemon. A trap can thus restart a service.
 type family struct {
-	group       int // the program's process group, or 0 before the program's start and after the group's end
+	// These IDs name the program's groups. Both are 0 before the program's start, and after forgetEnded has found them unused.
+	group   int // the process group in which the program has started
+	program int // the program, and the group or session that it can create for itself
+
 	session     int
 	parentGroup int // the process group of the job's parent, which never belongs to the job
 	mark        int // inherited by each process: see startMarked
@@ -73,16 +75,6 @@ const (
 
 // groups returns the process groups of f that a signal must reach.
 func (f *family) groups() []group { return f.groupsAmong(processIDs(), claim) }
-
-// programGroup returns the program's process group. If that group is empty, f forgets it, because the system can reuse
-// the ID.
-func (f *family) programGroup() []group {
-	if f.group == 0 || errors.Is(syscall.Kill(-f.group, 0), syscall.ESRCH) {
-		f.group = 0
-		return nil
-	}
-	return []group{{groupID: groupID{f.group, f.session}}}
-}
 
 // signalKnown sends a signal to groups that an earlier search has found. It skips an ID that the system has since reused in
 // another session.

@@ -41,18 +41,19 @@ func (f *family) recordOlder() {
 }
 
 // groupsAmong returns the process groups of f that still have one of the listed processes, ordered by their IDs. Without
-// a usable /proc, it finds only the program's group.
+// a usable /proc, it finds only the program's groups.
 func (f *family) groupsAmong(listed []int, why purpose) (groups []group) {
-	program := f.programGroup()
+	f.forgetEnded(listed)
+	program := f.programGroups()
 	if f.mark == 0 {
 		return program
 	}
 	groupOf := make(map[int]int)
 	living := make(map[int][]process)
-	programVisible := false
+	visible := make(map[int]bool)
 	for _, p := range f.membersAmong(listed, why) {
 		groupOf[p.pid] = p.group
-		programVisible = programVisible || p.group == f.group
+		visible[p.group] = true
 		if !p.gone {
 			living[p.group] = append(living[p.group], p)
 		}
@@ -60,8 +61,10 @@ func (f *family) groupsAmong(listed []int, why purpose) (groups []group) {
 	for _, id := range slices.Sorted(maps.Keys(living)) {
 		groups = append(groups, describe(id, living[id], groupOf))
 	}
-	if !programVisible { // the mount option hidepid can hide processes
-		groups = append(groups, program...)
+	for _, g := range program {
+		if !visible[g.id] { // the mount option hidepid can hide processes
+			groups = append(groups, g)
+		}
 	}
 	return groups
 }

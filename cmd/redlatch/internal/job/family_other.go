@@ -19,5 +19,8 @@ func processesOf(int) []process { return nil }
 // hasPrivateSignals returns false, for the same reason.
 func hasPrivateSignals(int) bool { return false }
 
-// groupsAmong returns the program's group if it still has a process.
-func (f *family) groupsAmong([]int, purpose) []group { return f.programGroup() }
+// groupsAmong returns those of the program's groups that have a process.
+func (f *family) groupsAmong(listed []int, _ purpose) []group {
+	f.forgetEnded(listed)
+	return f.programGroups()
+}

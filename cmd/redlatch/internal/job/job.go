@@ -1,8 +1,8 @@
 //go:build unix
 
-// Package job runs a program in its own process group, as a shell does. The program shares the terminal with the other
-// processes of the caller's group: see [control]. When the calling process ends, even by SIGKILL, all processes of the
-// job end, too.
+// Package job runs a program in a new process group, which the program does not lead: see founder.go. The program shares
+// the terminal with the other processes of the caller's group: see [control]. When the calling process ends, even by SIGKILL,
+// all processes of the job end, too.
 package job
 
 import (
@@ -19,7 +19,7 @@ import (
 // A Job is a running program, with the other processes of its [family]. Its methods must not be called concurrently,
 // except for [Job.KillKnown].
 type Job struct {
-	group   int
+	program int           // the program's ID
 	control *control      // belongs to the goroutine of follow until done is closed
 	ended   chan struct{} // closed when the program has ended
 	closing chan struct{} // closed by Close
@@ -39,10 +39,11 @@ type Job struct {
 
 // Start starts a program. The input and the output of the program must be files. A process can have only one Job at a
 // time, and must call Close on it. Until then, the Job consumes the exit statuses of all children of this process. While
-// the program runs, the SIGUSR1 and SIGUSR2 of this process go to the program.
+// the program runs, the SIGUSR1 and SIGUSR2 of this process go to the program. The command founder must call [Found] with
+// its standard input and output.
 //
 // Ctrl-Z stops both the program and this process. When this process resumes, so does the program, unless ctx is done.
-func Start(ctx context.Context, cmd *exec.Cmd, witness WitnessConfig) (*Job, error) {
+func Start(ctx context.Context, cmd, founder *exec.Cmd, witness WitnessConfig) (*Job, error) {
 	j := &Job{ended: make(chan struct{}), closing: make(chan struct{}), done: make(chan struct{})}
 	j.forProgram = make(chan os.Signal, 8)
 	j.sent.forwarded = make(map[syscall.Signal]bool)
@@ -62,7 +63,7 @@ func Start(ctx context.Context, cmd *exec.Cmd, witness WitnessConfig) (*Job, err
 		j.control = newControl(witness)
 		defer j.control.close()
 
-		err := j.start(cmd)
+		err := j.start(cmd, founder)
 		started <- err
 		if err == nil {
 			j.follow(ctx, children)
@@ -75,17 +76,18 @@ func Start(ctx context.Context, cmd *exec.Cmd, witness WitnessConfig) (*Job, err
 	return j, nil
 }
 
-func (j *Job) start(cmd *exec.Cmd) error {
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+func (j *Job) start(cmd, founder *exec.Cmd) error {
+	cmd.SysProcAttr = new(syscall.SysProcAttr)
 	endWithParent(cmd.SysProcAttr)
 	j.family = ownFamily()
 	j.family.recordOlder()
-	if err := j.control.start(cmd); err != nil {
+	if err := j.control.start(cmd, founder); err != nil {
 		return err
 	}
-	j.group = cmd.Process.Pid
-	j.family.group = j.group
-	j.known.Store(&[]groupID{{j.group, j.family.session}})
+	j.program = cmd.Process.Pid
+	j.family.program = j.program
+	j.family.group = j.control.founded
+	j.known.Store(new(j.family.possibleGroups()))
 	cmd.Process.Release() // cmd.Wait is never called, because j.collect collects the exit status
 	return nil
 }
@@ -100,11 +102,13 @@ func (j *Job) follow(ctx context.Context, children <-chan os.Signal) {
 				children, forProgram = nil, nil // the system can reuse the program's ID
 			}
 		case s := <-forProgram:
-			syscall.Kill(j.group, s.(syscall.Signal)) // these signals kill a process that does not expect them
+			syscall.Kill(j.program, s.(syscall.Signal)) // these signals kill a process that does not expect them
 		case s := <-j.control.signals:
 			j.control.receive(ctx, s.(syscall.Signal))
 		case <-j.control.checks:
 			j.control.check(ctx)
+		case <-j.control.looks:
+			j.control.look()
 		case <-j.closing:
 			return
 		}
@@ -122,7 +126,9 @@ func (j *Job) collect(ctx context.Context) bool {
 			return false
 		case pid == j.control.witness.pid:
 			j.control.witnessChanged(status)
-		case err == nil && pid != j.group: // another child, such as an orphaned process
+		case pid == j.control.founder.pid:
+			j.control.founder.changed(status)
+		case err == nil && pid != j.program: // another child, such as an orphaned process
 		case status.Stopped():
 			j.control.programStopped(ctx, status.StopSignal())
 		default:
@@ -133,9 +139,6 @@ func (j *Job) collect(ctx context.Context) bool {
 		}
 	}
 }
-
-// Group returns the ID of the program's process group, or 0 if the group was found empty.
-func (j *Job) Group() int { return j.family.group }
 
 // Ended returns a channel that is closed when the program has ended. Other processes of the job may still run.
 func (j *Job) Ended() <-chan struct{} { return j.ended }
@@ -174,8 +177,8 @@ func (j *Job) HasTerminal() bool { return j.control.terminal != nil }
 
 // Protected returns the name of a process of the job that the caller is not permitted to kill, because that process
 // runs as another user. It returns "" if there is none. On systems other than Linux, it examines only the program, and
-// its group as a whole.
-func (j *Job) Protected() string { return protected(j.group) }
+// its groups as a whole.
+func (j *Job) Protected() string { return protected(j.program, j.family.group) }
 
 // Close returns the terminal to this process's group if a group of the job was left in the foreground, as after `set -m`.
 // Call Close after the program has ended. Close ends no process of the job. It sends a missed signal to active

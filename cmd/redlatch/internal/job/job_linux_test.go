@@ -1,4 +1,4 @@
-package job_test
+package job
 
 import (
 	"fmt"
@@ -8,19 +8,17 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/redlatch/redlatch/cmd/redlatch/internal/job"
 )
 
 // If a program stops itself as soon as it runs, it stays stopped until another process resumes it. The program can stop
 // before or after Start returns. The test starts many programs, so that both cases occur.
 func TestStartKeepsProgramStopped(t *testing.T) {
 	for range 100 {
-		j, err := job.Start(t.Context(), exec.Command("sh", "-c", "kill -STOP $$"), job.WitnessConfig{Command: idleWitness})
+		j, err := Start(t.Context(), exec.Command("sh", "-c", "kill -STOP $$"), idleHelper(), WitnessConfig{Command: idleHelper})
 		if err != nil {
 			t.Fatal(err)
 		}
-		for !stopped(t, j.Group()) {
+		for !stopped(t, j.program) {
 			select {
 			case <-j.Ended():
 				t.Fatal("Start has continued the program")
@@ -33,8 +31,8 @@ func TestStartKeepsProgramStopped(t *testing.T) {
 	}
 }
 
-// idleWitness stands in for the witness if the test runs at a terminal.
-func idleWitness() *exec.Cmd { return exec.Command("sh", "-c", "echo; exec cat >/dev/null") }
+// idleHelper stands in for the founder, and for the witness if the test runs at a terminal.
+func idleHelper() *exec.Cmd { return exec.Command("sh", "-c", "echo; exec cat >/dev/null") }
 
 // stopped reports whether a signal has stopped a process. It returns false if the process has ended.
 func stopped(t *testing.T, process int) bool {

@@ -1,11 +1,9 @@
 package job
 
 import (
-	"errors"
 	"maps"
 	"os"
 	"slices"
-	"syscall"
 )
 
 // membersAmong returns those of the listed processes that belong to f, and updates what f remembers.
@@ -43,7 +41,7 @@ func (f *family) membersAmong(listed []int, why purpose) []process {
 // related nor adopted, and the next search would spare it as a daemon.
 func refreshOrphans(processes []process) {
 	for i, p := range processes {
-		if !errors.Is(syscall.Kill(p.parent, 0), syscall.ESRCH) {
+		if exists(p.parent) {
 			continue
 		}
 		if current, found := readProcess(p.pid); found {
@@ -66,7 +64,7 @@ type gathering struct {
 
 // gather returns the members among the candidates.
 func (f *family) gather(candidates []process, why purpose) gathering {
-	g := gathering{pids: make(map[int]bool), groups: map[int]bool{f.group: true}, sessions: make(map[int]bool)}
+	g := gathering{pids: make(map[int]bool), groups: map[int]bool{f.group: true, f.program: true}, sessions: make(map[int]bool)}
 	add := func(belongs func(process) bool) {
 		candidates = slices.DeleteFunc(candidates, func(p process) bool {
 			if !belongs(p) {
@@ -96,6 +94,8 @@ func (f *family) recognizes(p process, why purpose) bool {
 	switch {
 	case p.session == f.session:
 		return adopted || f.seen[p.identity] || readMark(p.pid) == f.mark
+	case f.program != 0 && p.session == f.program: // the program has started this session itself, so it is no daemon's
+		return true
 	case f.claimed[p.session]:
 		return true
 	case why != claim, p.protected(): // the daemon of another user would keep the lock for ever

@@ -95,7 +95,7 @@ func (j *Job) PassOn(key CtrlC) {
 	j.sent.uninterrupted = make(map[int]bool)
 	for _, g := range j.family.groups() {
 		switch {
-		case g.id == j.group:
+		case j.family.isProgramGroup(g.id):
 		case g.needsSignals() && slices.Contains(key.elders, g.id):
 			g.signal(syscall.SIGINT)
 		default:

@@ -25,11 +25,10 @@ const (
 // findPeers examines the group of this process.
 func findPeers() peers {
 	group := processesOf(ownGroup())
-	nested := slices.ContainsFunc(group, func(p process) bool { return p.name == WitnessName })
 	writesToPipe := isPipe(os.Stdout) || isPipe(os.Stderr)
 	inPipeline := writesToPipe || isPipe(os.Stdin)
 	switch {
-	case ownGroup() == os.Getpid() && !writesToPipe && !nested:
+	case isOwnJob(group) && !writesToPipe:
 		return noPeers
 	case ownGroup() == 0: // the group is outside this PID namespace, so the terminal could not return to it
 		return activePeers
@@ -41,6 +40,13 @@ func findPeers() peers {
 		return activePeers
 	}
 	return waitingPeers
+}
+
+// isOwnJob reports whether a shell or an outer job has created group for this process. An outer job with a witness does
+// not count, because it has peers that wait.
+func isOwnJob(group []process) bool {
+	isFounder := func(p process) bool { return p.name == FounderName }
+	return ownGroup() == os.Getpid() || len(group) == 2 && slices.ContainsFunc(group, isFounder)
 }
 
 func isPipe(file *os.File) bool {
@@ -56,7 +62,9 @@ func startedInBackground() bool {
 
 // hasActivePeer reports whether group, which is that of this process, has a process that does not just wait.
 func hasActivePeer(group []process) bool {
-	isActive := func(p process) bool { return !p.gone && p.name != "tee" && p.name != WitnessName }
+	isActive := func(p process) bool {
+		return !p.gone && p.name != "tee" && p.name != WitnessName && p.name != FounderName
+	}
 	return slices.ContainsFunc(withoutAncestors(slices.Clone(group)), isActive)
 }
 

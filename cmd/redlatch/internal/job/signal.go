@@ -27,11 +27,15 @@ func (j *Job) Signal(s syscall.Signal) {
 	j.sent.forwarded[s] = true
 	late := j.HasEnded()
 	fromTerminal := s == syscall.SIGHUP && j.awaitHangUp()
+	groups := j.family.groups() // before the signal ends the parents of other sessions
+	if !fromTerminal {
+		j.family.signalProgram(s)
+	}
 	skipped := make(map[int]bool)
-	for _, g := range j.family.groups() {
+	for _, g := range groups {
 		switch {
-		case g.id == j.group && fromTerminal:
-		case g.id == j.group, g.needsSignals():
+		case j.family.isProgramGroup(g.id):
+		case g.needsSignals():
 			g.signal(s)
 		default:
 			skipped[g.id] = true
@@ -56,14 +60,12 @@ func (j *Job) Terminate() {
 	// The list precedes the signal, to spare a process that a trap starts. The search follows the signal, because a search
 	// can take seconds if processor time is scarce.
 	listed := processIDs()
-	for _, g := range j.family.programGroup() {
-		g.signal(syscall.SIGTERM)
-	}
+	j.family.signalProgram(syscall.SIGTERM)
 	j.sent.terminated = true
 	j.sent.unterminated = make(map[int]bool)
 	for _, g := range j.search(listed, claim) {
 		switch {
-		case g.id == j.group:
+		case j.family.isProgramGroup(g.id):
 		case g.needsSignals():
 			g.signal(syscall.SIGTERM)
 		default:
@@ -97,7 +99,7 @@ func (j *Job) passOnInterrupt(groups []group) {
 	allMissed := j.fromTerminal == syscall.SIGINT && j.sent.uninterrupted == nil
 	for _, g := range groups {
 		missed := allMissed || j.sent.uninterrupted[g.id]
-		if missed && g.id != j.group && g.needsSignals() {
+		if missed && !j.family.isProgramGroup(g.id) && g.needsSignals() {
 			g.signal(syscall.SIGINT)
 		}
 	}

@@ -13,7 +13,7 @@ type Survey struct {
 	Stuck   bool // all processes are stopped, or ignore the SIGINT that should have ended them
 	Drained bool // the processes that ran at the last SIGTERM have ended, or are stopped
 
-	// Daemon names a process if all processes belong to other users, and none is in the program's group. Otherwise, Keeper
+	// Daemon names a process if all processes belong to other users, and none is in the program's groups. Otherwise, Keeper
 	// names one, unless all have ended.
 	Daemon, Keeper string
 }
@@ -34,7 +34,7 @@ func (j *Job) Poll() Survey {
 		Stuck:   !slices.ContainsFunc(groups, j.mightEnd),
 		Drained: !slices.ContainsFunc(groups, j.drains),
 	}
-	program := slices.IndexFunc(groups, func(g group) bool { return g.id == j.group })
+	program := slices.IndexFunc(groups, func(g group) bool { return j.family.isProgramGroup(g.id) })
 	switch killable := nameOfKillable(groups); {
 	case killable != "":
 		survey.Keeper = killable
@@ -50,7 +50,7 @@ func (j *Job) Poll() Survey {
 // ended since the last call of Reap or Poll counts too.
 func (j *Job) Leftover() string { return nameOfKillable(j.search(processIDs(), observe)) }
 
-// knownGroups returns the process groups that the last search has found, or else the program's group.
+// knownGroups returns the process groups that the last search has found, and the possible groups of the program.
 func (j *Job) knownGroups() []groupID { return *j.known.Load() }
 
 // search returns the groups of the job among the given processes. It records them as the known groups, and notes which of
@@ -58,9 +58,11 @@ func (j *Job) knownGroups() []groupID { return *j.known.Load() }
 func (j *Job) search(listed []int, why purpose) []group {
 	groups := j.family.groupsAmong(listed, why)
 	front := j.control.terminal.group()
-	var known []groupID
+	known := j.family.possibleGroups() // the program can move before the next search
 	for _, g := range groups {
-		known = append(known, g.groupID)
+		if !j.family.isProgramGroup(g.id) {
+			known = append(known, g.groupID)
+		}
 		if g.id == front {
 			j.front = front
 		}

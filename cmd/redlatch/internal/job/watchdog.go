@@ -58,7 +58,8 @@ func (w *Watchdog) WaitFor(witness *exec.Cmd) *exec.Cmd {
 // Watch tells the watchdog the process groups of a job.
 func (w *Watchdog) Watch(j *Job) {
 	w.update(func() {
-		w.family.group = j.Group()
+		w.family.group = j.family.group
+		w.family.program = j.family.program
 		w.family.sparing = j.family.sparing
 		w.known = j.knownGroups()
 	})
@@ -76,16 +77,20 @@ func (w *Watchdog) update(change func()) {
 	if !w.deadline.IsZero() {
 		until = w.deadline.UnixNano() // send wall-clock time, which is the same in both processes
 	}
-	// New fields follow the first five, because without /proc, an upgrade can replace the watchdog during the wait for the lock.
+	// New fields go to the end, because without /proc, an upgrade can replace the watchdog during the wait for the lock.
 	order := fmt.Sprint(w.family.group, until, w.family.session, w.family.parentGroup, w.family.mark, w.family.sparing)
 	for _, g := range w.known {
 		order += fmt.Sprintf(" %d %d", g.id, g.session)
 	}
+	order += fmt.Sprint(afterGroups, w.family.program)
 	if order != w.order {
 		w.order = order
 		fmt.Fprintln(w.in, order)
 	}
 }
+
+// afterGroups ends the list of groups in an order.
+const afterGroups = " ; "
 
 // Stop ends the watchdog without killing the job.
 func (w *Watchdog) Stop() {
@@ -117,6 +122,8 @@ func Watch(in io.Reader) {
 				f.killWithoutParent(known, time.Unix(0, until))
 				return
 			}
+			order, program, _ := strings.Cut(order, afterGroups)
+			fmt.Sscan(program, &f.program)
 			fields := strings.NewReader(order)
 			fmt.Fscan(fields, &f.group, &until, &f.session, &f.parentGroup, &f.mark, &f.sparing)
 			known = scanGroups(fields)
