@@ -38,6 +38,10 @@ func (p *privateMutex) Abandon(ctx context.Context) {
 	m.releaseAndReport(call, m.current(), lease.Ending{})
 }
 
+func (p *privateMutex) AwaitRetention(ctx context.Context) bool {
+	return mutexOf(p).current().Lease.AwaitRetention(ctx)
+}
+
 func (p *privateMutex) Apply(option func(private.Mutex)) {
 	m := mutexOf(p)
 	if option == nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/terminal"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/display"
+	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/protocol"
 )
 
@@ -232,7 +233,7 @@ func (f *runFlags) status(result hold.Result, err error) error {
 	switch {
 	case errors.Is(err, redlatch.ErrMaxHold):
 		return &statusError{statusMaxHold, fmt.Errorf("%s after --max-hold %s", ending, wording.Duration(time.Duration(f.maxHold)))}
-	case errors.Is(err, hold.ErrNotStarted), errors.Is(err, hold.ErrStopped):
+	case errors.Is(err, hold.ErrNotStarted), errors.Is(err, hold.ErrStopped), errors.Is(err, dropin.ErrAbandoned), errors.Is(err, dropin.ErrLongKey):
 		return &statusError{statusLost, err}
 	case errors.Is(err, redlatch.ErrLost): // must precede ErrNoQuorum, because an error can match both
 		return &statusError{statusLost, fmt.Errorf("%s: %w", ending, err)}

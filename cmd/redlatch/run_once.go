@@ -17,12 +17,12 @@ runs only on the host that has done the work. For a supervisor that takes 1 for
 a failure, such as Kubernetes or systemd, pass -E 0. The status 0 then means
 that the job has succeeded, here or elsewhere.
 
-After a success, the servers retain the lock until the time of --once has passed
-since that run began. They also retain it for 10 seconds after the command, or
-for the time of --once if that is shorter. Meanwhile, other runs skip the job.
-Half the period of the job is a good value. The job runs at least once: it runs
-again if its host dies or is cut off just after the work, if the servers lose
-the retained lock, or if a standby is frozen or cut off for that time.
+After a success, other runs skip the job if they have begun before its end, or
+within the time of --once after that run began. A later run is a new tick. Half
+the period of the job is a good value. If an outage keeps the servers from
+recording the success, redlatch keeps trying for as long as its lock is valid.
+A finished job runs again if its host dies just after the work, if the servers
+lose the retained lock, or if a standby is frozen or cut off until it expires.
 
 A standby asks the servers about every 2 seconds, even through an outage, until
 -w ends. The status is then 75, whatever -E says, or 69 in an outage. The same
@@ -31,6 +31,11 @@ while the job hangs. If a standby takes over, it holds the lock for one --expiry
 before it starts the command, because the other host may still be working.
 Without a terminal or -v, redlatch prints nothing about standing by, skipping
 the job, or taking over.
+
+A standby that has seen two hosts die in the job exits with 75, and so do other
+runs for the rest of its time of --once. A run also exits with 75 at once if the
+lock is held for longer than its own --expiry, because another program may have
+left that lock after finishing the job. So give all hosts the same --expiry.
 
 A command that exits with 0 after INT, TERM, HUP or QUIT has not finished, so
 the status is 75, and a standby takes over. That includes Ctrl-C, and a signal

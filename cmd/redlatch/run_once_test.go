@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/owner"
 )
 
 func TestOnceUsage(t *testing.T) {
@@ -46,11 +48,20 @@ func TestOnceBesideAnotherHost(t *testing.T) {
 	} {
 		server := useServer(t)
 		server.Set("job", test.value)
-		server.SetTTL("job", time.Hour)
+		server.SetTTL("job", 20*time.Second)
 		args := append(strings.Fields("run --once 5m "+test.flags+" job -c"), "exit 3")
 		if got := outputOf(t, test.status, args...); got != test.output {
 			t.Errorf("%+v: got %q", test, got)
 		}
+	}
+}
+
+func TestOnceSaysWhyItDoesNotStandBy(t *testing.T) {
+	for value, want := range map[string]string{"done": "another program", owner.Abandoned(owner.NewBytes()): "two replicas have died"} {
+		server := useServer(t)
+		server.Set("job", value)
+		server.SetTTL("job", time.Hour)
+		wantPassages(t, outputOf(t, statusLost, "run", "--once", "5m", "-E", "0", "job", "-c", "exit 3"), want)
 	}
 }
 
@@ -65,7 +76,7 @@ func TestOnceFailsDespiteConflictStatusZero(t *testing.T) {
 func TestTerminalShowsTakeover(t *testing.T) {
 	server := newServer(t)
 	server.Set("night", "old")
-	server.SetTTL("night", time.Hour)
+	server.SetTTL("night", 10*time.Second)
 	s := startTerminal(t, server, os.Args[0], "run", "--once", "1d", "--expiry", "11", "--start-delay", "1h", "night", "--", "true")
 	for range 2 { // the second time, the standby has lost the lock during its delay
 		s.waitFor("waiting for night: held by another client")

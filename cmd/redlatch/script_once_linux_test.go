@@ -3,8 +3,11 @@ package main
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"github.com/alicebob/miniredis/v2/server"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/job"
 )
@@ -121,4 +124,26 @@ func TestOnceWithAReloadAfterTheSuccess(t *testing.T) {
 	h := newHost(t, map[string]string{"script": "(until [ -s stderr ]; do sleep 0.01; done; kill -HUP $PPID; sleep 0.5) &"})
 	h.start(`$redlatch run --once 1h --grace 0 job sh script 2>stderr; echo $? >status`)
 	h.wantStatus(0)
+}
+
+// The outage begins just before the end of the job, and outlasts the time for which redlatch waits for an ordinary release.
+func TestRetentionOutlastsAShortOutage(t *testing.T) {
+	t.Parallel()
+	for _, flag := range []string{"--once", "--min-hold"} {
+		h := newHost(t, map[string]string{"script": "touch began; until [ -e finish ]; do sleep 0.01; done"})
+		h.start(`$redlatch run ` + flag + ` 1h --expiry 600 job sh script 2>stderr; echo $? >status`)
+		h.awaitFile("began")
+		var refused atomic.Int64
+		h.server.Server().SetPreHook(func(peer *server.Peer, _ string, _ ...string) bool {
+			const outage = 16 // the repetitions of so many commands take several seconds
+			if refused.Add(1) > outage {
+				return false
+			}
+			peer.WriteError("LOADING the server is away")
+			return true
+		})
+		h.touch("finish")
+		h.wantStatus(0)
+		h.want("stderr", "")
+	}
 }

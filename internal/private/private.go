@@ -42,6 +42,10 @@ type Mutex interface {
 	// Extend. If the mutex has no expired lock to reacquire, Reacquire returns that error unchanged.
 	Reacquire(ctx context.Context, lost error) error
 
+	// AwaitRetention follows a release that has failed with ErrNotRetained, and reports whether the servers have retained the
+	// key after all. It blocks until that is decided, or until ctx ends.
+	AwaitRetention(ctx context.Context) bool
+
 	// Abandon is like the mutex's own Unlock, for a lock under which no work has begun. It ignores WithMinHold.
 	Abandon(ctx context.Context)
 }

@@ -105,7 +105,7 @@ func TestNightly(t *testing.T) {
 					t.Fatalf("the job runs at %v: %t", test.at, working)
 				}
 				test.event(f)
-				time.Sleep(48*time.Hour - test.at)
+				time.Sleep(28*time.Hour - test.at)
 				f.stop()
 				if want := []int{0, 1}; !slices.Equal(f.finished, want) {
 					t.Errorf("the job has finished on the days %v, want %v", f.finished, want)
@@ -132,7 +132,7 @@ func TestNightlyRepeatsAJobThatHasFailedInAllReplicas(t *testing.T) {
 func TestNightlyMakesNoCrashLoop(t *testing.T) {
 	for _, replicas := range []int{1, 2, 3} {
 		synctest.Test(t, func(t *testing.T) {
-			ctx, stop := context.WithTimeout(t.Context(), 48*time.Hour)
+			ctx, stop := context.WithTimeout(t.Context(), 28*time.Hour)
 			defer stop()
 			server := memory.New()
 			var deaths atomic.Int64

@@ -2,7 +2,14 @@
 
 package hold
 
-import "github.com/redlatch/redlatch"
+import (
+	"context"
+	"errors"
+	"syscall"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/private"
+)
 
 // release releases the lock, and returns the error that Run must return. Its argument is the result of r.run. If all
 // processes have finished, a lost lock or a failed release only causes a warning, because they did their work while the
@@ -19,6 +26,9 @@ func (r *run) release(err error) error {
 		released = releaseUnfinished(r.lock)
 	} else {
 		released = r.lock.Release()
+	}
+	if errors.Is(released, redlatch.ErrNotRetained) && r.retainsAfterAll() {
+		released = nil
 	}
 	explained := aborted || lost && !complete // by the returned error
 	if released != nil && !explained {
@@ -39,6 +49,22 @@ func (r *run) release(err error) error {
 		return ErrStopped
 	}
 	return nil
+}
+
+// retainsAfterAll waits while the library repeats a retention that has failed, and reports whether the servers have confirmed it.
+// The wait ends with the validity of the lock, or with a signal.
+func (r *run) retainsAfterAll() bool {
+	ctx, cancel := context.WithDeadline(context.Background(), r.lock.Until())
+	defer cancel()
+	retained := make(chan bool, 1) // the goroutine ends even after a signal
+	go func() { retained <- private.Of(redlatch.FromContext(r.lock.Context())).AwaitRetention(ctx) }()
+	select {
+	case ok := <-retained:
+		return ok
+	case s := <-r.signals:
+		r.interrupted = r.interrupted || s == syscall.SIGINT
+		return false
+	}
 }
 
 // releaseUnfinished releases a lock at once. Held.Release would retain it for the minimum hold, which marks the job as done.

@@ -11,6 +11,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/internal/config"
+	"github.com/redlatch/redlatch/internal/private"
 )
 
 // A retention records the success of a command whose lock was lost afterwards, so that no other host repeats the command. It
@@ -26,25 +27,28 @@ const retentionTry = time.Second
 // beginRetention starts a retention in the background, unless the run has one or needs none.
 func (r *run) beginRetention() {
 	succeeded := r.finished && r.job.Status().ExitStatus() == 0 && !(r.Once > 0 && r.stopped)
-	rest := max(time.Until(r.retainUntil), min(r.Once, config.MaxAfterJob))
+	covered := max(time.Until(r.retainUntil), 0)
+	rest := max(covered, min(r.Once, config.MaxAfterJob))
 	if r.retention != nil || !succeeded || rest <= 0 {
 		return
 	}
 	t := &retention{result: make(chan error, 1)}
 	r.retention = t
 	until := time.Now().Add(rest)
-	go func() { t.result <- t.retain(r.Config, until) }()
+	go func() { t.result <- t.retain(r.Config, until, rest-covered) }()
 }
 
-// retain keeps the lock of c taken until the given time. In an outage, it tries for one expiry.
-func (t *retention) retain(c Config, until time.Time) error {
+// retain keeps the lock of c taken until the given time, of which the tail is only for the standbys. In an outage, it tries for
+// one expiry.
+func (t *retention) retain(c Config, until time.Time, tail time.Duration) error {
+	withTail := func(m private.Mutex) { m.Terms().Tail = tail }
 	ctx, end := context.Background(), time.Now().Add(c.Expiry)
 	locker := c.Servers.Locker() // the Locker of the run would wait for the release of the lost lock
 	defer servers.CloseLocker(ctx, locker, closeTimeout)
 	for {
 		released, next := t.released.Load(), time.Now().Add(retentionTry)
 		rest := max(0, time.Until(until)).Truncate(time.Millisecond) // WithMinHold rejects less than a millisecond
-		held, err := locker.Hold(ctx, c.Name, redlatch.WithMinHold(rest), redlatch.WithRestartGuard(0),
+		held, err := locker.Hold(ctx, c.Name, redlatch.WithMinHold(rest), withTail, redlatch.WithRestartGuard(0),
 			redlatch.WithExpiry(c.Expiry), redlatch.WithPermits(max(c.Permits, 1)), redlatch.WithMaxWait(retentionTry))
 		switch {
 		case err == nil:
