@@ -7,7 +7,6 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/line"
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/round"
-	"github.com/redlatch/redlatch/internal/lock/standby"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/shared"
 	"github.com/redlatch/redlatch/internal/survey/guard"
@@ -54,7 +53,7 @@ func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
 	l.renewals.Nodes = &l.nodes
 	l.renewals.Background = l.background
 	l.poolSize = node.PoolSize(limitOfQuorum(&l.nodes, func(n *node.Node) int { return n.Connections }))
-	l.polls = standby.NewGate(l.poolSize.Askers())
+	l.polls.Open(l.poolSize.Askers())
 	l.renewals.Gate.Limit = int(l.poolSize)
 	l.renewals.Gate.UrgentLimit = func() int { return limitOfQuorum(&l.nodes, (*node.Node).UrgentRenewals) }
 	l.registry = registry.New(rule, pools, registries, func(i int) bool {

@@ -95,7 +95,7 @@ func (m *Mutex) standBy(work context.Context, call *scope.CallContext) (*lockCon
 		return nil, m.reportFailure(call, began, false, err)
 	}
 	s := standby.New(standby.Call{
-		Lock: &m.engine, Line: m.locker.line, Reader: m.reader(), Gate: m.locker.polls, Closed: m.locker.closed,
+		Lock: &m.engine, Line: m.locker.line, Reader: m.reader(), Gate: &m.locker.polls, Closed: m.locker.closed,
 		Began: began, MaxWait: m.maxWait, Budget: m.budgetWithin,
 	})
 	for {

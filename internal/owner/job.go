@@ -17,11 +17,14 @@ const (
 	tailMark   = "+tail"
 	tailDigits = 5
 
+	// MaxTail is the longest tail that a value can state.
+	MaxTail = 99 * time.Second
+
 	abandonedBy = "a job that has killed two replicas"
 )
 
 // Retained returns the value that replaces held when its holder has finished, but the lock stays taken. The tail is the last
-// part of that time, in which the key waits only for the standbys of Once. It must be below 100 s, and is rounded down to
+// part of that time, in which the key waits only for the standbys of Once. It must not exceed [MaxTail], and is rounded down to
 // milliseconds.
 func (s *Source) Retained(held string, tail time.Duration) string {
 	if !IsSigned(held) || IsRetained(held) { // the program has chosen the value

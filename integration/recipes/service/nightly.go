@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log"
 	"time"
 
@@ -18,14 +19,16 @@ func nightly(ctx context.Context, locker *redlatch.Locker, job func(context.Cont
 		case <-time.After(d):
 		}
 	}
-	// A replica that dies in the job keeps its permit, so the job cannot kill each replica that restarts.
-	attempt := func(ctx context.Context) error {
-		permit := locker.NewMutex("lock:nightly:attempts", redlatch.WithPermits(2), redlatch.WithExpiry(period/4), redlatch.WithRestartGuard(0))
-		if err := permit.TryLock(ctx); err != nil {
-			return err
+	// A replica that dies in the job leaves one of these locks behind, so the job cannot kill each replica that restarts.
+	attempt := func(ctx context.Context) (err error) {
+		for _, name := range []string{"lock:nightly:first", "lock:nightly:second"} {
+			m := locker.NewMutex(name, redlatch.WithExpiry(period/4), redlatch.WithRestartGuard(0), redlatch.WithStartDelay(0))
+			if err = m.TryLock(ctx); err == nil {
+				defer m.Unlock(ctx)
+				return job(ctx)
+			}
 		}
-		defer permit.Unlock(ctx)
-		return job(ctx)
+		return fmt.Errorf("two replicas may have died in the job: %w", err)
 	}
 	latest := time.Now().Add(-offset).Truncate(period).Add(offset)
 	for due := latest; ctx.Err() == nil; due = due.Add(period) {

@@ -165,3 +165,17 @@ func liveUntilTheJob(ctx context.Context, server *memory.Node, deaths *atomic.In
 		return nil
 	})
 }
+
+func TestNightlyWithTheOptionsOfItsLocker(t *testing.T) {
+	for _, option := range []redlatch.Option{redlatch.WithStartDelay(time.Minute), redlatch.WithRestartGuard(time.Minute), redlatch.WithPolling(time.Second)} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, stop := context.WithTimeout(t.Context(), 4*time.Hour)
+			defer stop()
+			runs := 0
+			nightly(ctx, redlatch.New(memory.New()).With(option), func(context.Context) error { runs++; return nil })
+			if runs != 1 {
+				t.Errorf("got %d runs, want 1", runs)
+			}
+		})
+	}
+}

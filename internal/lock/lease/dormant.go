@@ -192,15 +192,19 @@ func (w *dormantWard) Over() bool {
 
 // Read implements [node.Ward]. The answer also tells whether the master is nearly full.
 func (w *dormantWard) Read() (protocol.Answer, error) {
+	return w.read(w.key.request.Reading().CheckingMemory())
+}
+
+// read sends the check q, and asks who the master is.
+func (w *dormantWard) read(q request.Spec) (protocol.Answer, error) {
 	if w.node.Congested() {
 		return protocol.Answer{}, pool.ErrNotSent
 	}
 	if err := w.node.Down(w.key.ctx); err != nil {
 		return protocol.Answer{}, err
 	}
-	q := w.key.request.Reading()
 	if w.lasts {
-		q = q.Identifying().CheckingMemory()
+		q = q.Identifying()
 	}
 	return w.send(q)
 }
@@ -218,7 +222,7 @@ func (w *dormantWard) examine(node.Role) (node.Progress, time.Duration) {
 	if w.Over() {
 		return node.Obsolete, 0
 	}
-	a, err := w.Read()
+	a, err := w.read(w.key.request.Reading())
 	switch {
 	case err != nil:
 		w.retry()

@@ -3,6 +3,7 @@ package node
 import (
 	"container/list"
 	"sync"
+	"time"
 )
 
 // maxMemories limits the dormant keys of one kind, and thus the reads for a nearly full server.
@@ -14,6 +15,7 @@ type Memory struct {
 	mu     sync.Mutex
 	order  list.List                  // of DormantWard, the oldest first; guarded by mu
 	places map[Identity]*list.Element // guarded by mu
+	swept  time.Time                  // when the wards were last asked whether they are over; guarded by mu
 }
 
 // An Identity tells the keys of a Memory apart.
@@ -26,10 +28,12 @@ type DormantWard interface {
 	Identity() Identity
 }
 
-// Add adds w, unless another ward watches the same key. If m is full, the oldest ward is forgotten.
+// Add adds w, unless another ward watches the same key. If m is full of keys that are still needed, the oldest one is forgotten.
 func (m *Memory) Add(w DormantWard) (added bool) {
-	if known := m.find(w.Identity()); known != nil && known.Over() {
-		known.Forget()
+	for _, other := range m.inTheWayOf(w) {
+		if other.Over() {
+			other.Forget()
+		}
 	}
 	added, surplus := m.add(w)
 	if surplus != nil {
@@ -38,14 +42,21 @@ func (m *Memory) Add(w DormantWard) (added bool) {
 	return added
 }
 
-// find returns the ward of a key, or nil.
-func (m *Memory) find(id Identity) DormantWard {
+// inTheWayOf returns the wards whose end would make room for w. The heartbeat notices the end of a key only at its turn.
+func (m *Memory) inTheWayOf(w DormantWard) (others []DormantWard) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if place := m.places[id]; place != nil {
-		return place.Value.(DormantWard)
+	if place := m.places[w.Identity()]; place != nil {
+		return []DormantWard{place.Value.(DormantWard)}
 	}
-	return nil
+	if m.order.Len() < maxMemories || time.Since(m.swept).Abs() < sweepInterval {
+		return nil
+	}
+	m.swept = time.Now()
+	for place := m.order.Front(); place != nil; place = place.Next() {
+		others = append(others, place.Value.(DormantWard))
+	}
+	return others
 }
 
 // add implements Add. The surplus is nil, or a ward that has left m.

@@ -28,7 +28,8 @@ type holders struct {
 // A holder is a value that a quorum of the nodes has had.
 type holder struct {
 	value   string
-	ttl     time.Duration // at the latest poll that has found the value
+	polled  time.Time     // the start of the latest poll that has found the value
+	ttl     time.Duration // at that poll
 	longest time.Duration // of all polls, because the holder's expiry is unknown
 }
 
@@ -44,7 +45,7 @@ func (h *holders) record(found sighting, rule quorum.Rule) {
 		won := rule.Judge(quorum.Votes{Yes: nodes}) == quorum.Won
 		h.recordValue(value, found.polled, won || len(values) == 1)
 		if won {
-			h.recordWinner(value, found.lasts(nodes, rule))
+			h.recordWinner(value, found, found.lasts(nodes, rule))
 		}
 	}
 }
@@ -64,30 +65,36 @@ func (h *holders) recordValue(value string, now time.Time, undisputed bool) {
 	}
 }
 
-// recordWinner updates h.latest for a value that a quorum has for the given time.
-func (h *holders) recordWinner(value string, ttl time.Duration) {
+// recordWinner updates h.latest for a value that a quorum has for the time ttl.
+func (h *holders) recordWinner(value string, found sighting, ttl time.Duration) {
 	if value != h.latest.value {
-		h.change(holder{value: value})
+		h.change(holder{value: value}, found.ended)
 	}
+	h.latest.polled = found.polled
 	h.latest.ttl = ttl
 	h.latest.longest = max(h.latest.longest, ttl)
 }
 
-// change records that the turn of the latest holder is over.
-func (h *holders) change(next holder) {
-	if h.latest.fades() {
+// change records that the turn of the latest holder was over at the given time.
+func (h *holders) change(next holder, now time.Time) {
+	if h.latest.hasRunOut(now) {
 		h.deaths++
 	}
 	h.latest = next
 }
 
-// fades reports whether the key of h was about to expire. A replica that stops in order releases a key that it has renewed.
-func (h holder) fades() bool { return h.ttl > 0 && h.ttl < h.longest/fadeShare }
+// hasRunOut reports whether the key of h has expired, if it is gone at the given time. A replica that stops in order releases its
+// key earlier.
+func (h holder) hasRunOut(now time.Time) bool {
+	fades := h.ttl > 0 && h.ttl < h.longest/fadeShare
+	return fades && now.Sub(h.polled)+minPause >= h.ttl // the clock of the server can be a little faster
+}
 
-// nextLook returns the longest pause after which a poll still finds the key of h, even if h has died.
-func (h holder) nextLook() time.Duration {
-	if h.ttl == 0 || h.fades() {
+// nextLook returns the longest pause after which a poll still finds the key of h, unless h releases it.
+func (h holder) nextLook(now time.Time) time.Duration {
+	left := h.ttl - now.Sub(h.polled)
+	if left <= 0 {
 		return math.MaxInt64
 	}
-	return h.ttl / 2
+	return left / 2
 }

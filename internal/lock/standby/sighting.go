@@ -17,7 +17,9 @@ import (
 type sighting struct {
 	keys   []key // by node
 	failed quorum.Set
-	polled time.Time // when the poll began
+	silent quorum.Set // the failed nodes that have not even refused the lock
+	polled time.Time  // when the poll began
+	ended  time.Time  // when its try returned
 }
 
 // A key is the key of the lock on one node.
@@ -39,12 +41,15 @@ func (k key) covers(began time.Time) bool {
 // read returns the keys that have made the try from the time polled fail with f.
 func (s *Standby) read(ctx context.Context, f *lease.Failure, polled time.Time) sighting {
 	now := s.call.Lock.Machine.Now()
-	found := sighting{keys: make([]key, len(s.call.Lock.Nodes.All)), polled: polled}
+	found := sighting{keys: make([]key, len(s.call.Lock.Nodes.All)), polled: polled, ended: now}
 	var unclear quorum.Set
 	for _, r := range f.Nodes {
-		taken := r.Err == dropin.ErrOther
+		taken, refused := r.Err == dropin.ErrOther, request.Refused(r.Err)
 		if !taken {
 			found.failed = found.failed.With(r.Node)
+		}
+		if !taken && !refused {
+			found.silent = found.silent.With(r.Node)
 		}
 		k := key{value: r.Owner, ttl: r.TTL, server: r.Server, read: now}
 		found.keys[r.Node] = k
@@ -52,7 +57,7 @@ func (s *Standby) read(ctx context.Context, f *lease.Failure, polled time.Time) 
 		atOnce := k
 		atOnce.read = polled
 		switch {
-		case request.Refused(r.Err), // as in the pause after a restart; the key might expire unseen
+		case refused, // as in the pause after a restart; the key might expire unseen
 			taken && r.Owner == "",                                // a pool of redsync may not name the holder
 			k.covers(s.call.Began) != atOnce.covers(s.call.Began): // the try may have waited for another node
 			unclear = unclear.With(r.Node)

@@ -34,6 +34,13 @@ const (
 	pauseShare = 4
 	minPause   = 50 * time.Millisecond
 
+	// If polls wait at the Gate, a retention lasts longer by backlogFactor times that wait, because other replicas can be slower.
+	backlogFactor = 4
+
+	// returnTime is the time after an outage in which the last holder repeats its retention. Its heartbeat takes a second, and
+	// go-redis may need another one to dial again.
+	returnTime = 3 * time.Second
+
 	// maxDeaths is the number of dead holders after which a standby blames the job.
 	maxDeaths = 2
 )
@@ -43,7 +50,7 @@ type Call struct {
 	Lock    *lease.Lock // its minimum hold is the duration of Once
 	Line    *line.Line
 	Reader  survey.Reader
-	Gate    Gate
+	Gate    *Gate
 	Closed  <-chan struct{} // is closed together with the Locker
 	Began   time.Time
 	MaxWait time.Duration
@@ -54,6 +61,7 @@ type Call struct {
 type Standby struct {
 	call    Call
 	holders holders
+	blind   bool           // too few nodes have answered the latest poll
 	failure *lease.Failure // why the latest poll has not acquired the lock; nil before the first one
 }
 
@@ -72,9 +80,14 @@ func (s *Standby) Wait(ctx context.Context) Result {
 	earlier := "" // the retained value of an earlier tick
 	for {
 		result, found := s.poll(ctx, earlier)
+		if result.Failure == nil && s.mayMissRetention() {
+			s.giveWay(ctx, result.HeldLock)
+			continue
+		}
 		if result.Failure == nil {
 			return s.accept(ctx, result, found.polled)
 		}
+		s.blind = survey.Blocks(s.call.Lock.Nodes.Rule, found.silent)
 		if s.failure == nil || ctx.Err() == nil { // a try that was cut short tells less than the previous one
 			s.failure = result.Failure
 		}
@@ -113,9 +126,22 @@ func (s *Standby) poll(ctx context.Context, earlier string) (line.AcquireResult,
 
 func failed(f *lease.Failure) Result { return Result{Failure: f} }
 
+// mayMissRetention reports whether the holder may have finished the job in an outage that has just ended, and whether the call has
+// the time to find that out.
+func (s *Standby) mayMissRetention() bool {
+	return s.blind && s.holders.certain && s.elapsed()+returnTime < s.call.MaxWait
+}
+
+// giveWay releases a lock that the call has just acquired, and waits until the last holder could have retained the key.
+func (s *Standby) giveWay(ctx context.Context, held line.HeldLock) {
+	s.release(ctx, held, lease.Ending{})
+	s.blind = false
+	chans.SleepEither(returnTime, ctx.Done(), s.call.Closed)
+}
+
 // accept returns the result of a try that has acquired the lock.
 func (s *Standby) accept(ctx context.Context, r line.AcquireResult, polled time.Time) Result {
-	s.holders.change(holder{})
+	s.holders.change(holder{}, s.call.Lock.Machine.Now())
 	if s.holders.deaths < maxDeaths {
 		return Result{AcquireResult: r, Polled: polled}
 	}
@@ -125,14 +151,19 @@ func (s *Standby) accept(ctx context.Context, r line.AcquireResult, polled time.
 
 // abandon keeps the lock taken for the rest of the duration, because a replica that has just restarted has seen no holder die.
 func (s *Standby) abandon(ctx context.Context, held line.HeldLock) {
-	k := s.call.Lock
-	ending := lease.Ending{AfterWork: true}
+	var ending lease.Ending
 	if rest := s.restOfDuration(); rest > 0 {
 		ending.Retain = rest
-		ending.Successor = owner.Abandoned(k.Machine.Bytes())
+		ending.Successor = owner.Abandoned(s.call.Lock.Machine.Bytes())
 	}
+	s.release(ctx, held, ending)
+}
+
+// release ends a lock under which no job has begun. After a failure, the release is repeated in the background.
+func (s *Standby) release(ctx context.Context, held line.HeldLock, ending lease.Ending) {
+	ending.AfterWork = true // the program may exit when the call returns
 	held.Lease.End()
-	s.call.Line.ReleaseAndWakeNext(ctx, k, held, ending) // the call fails in any case
+	s.call.Line.ReleaseAndWakeNext(ctx, s.call.Lock, held, ending)
 }
 
 // showsSuccess reports whether a run has succeeded for this call. The client then remembers the retained key.
@@ -170,7 +201,8 @@ func (s *Standby) Pause(ctx context.Context) bool {
 	if elapsed >= s.call.MaxWait {
 		return false
 	}
-	pause := min(elapsed/pauseShare, s.afterJob()/pollsAfterJob, s.holders.latest.nextLook())
+	pause := min(elapsed/pauseShare, s.afterJob()/pollsAfterJob)
+	pause = min(pause, s.holders.latest.nextLook(s.call.Lock.Machine.Now()))
 	pause = max(pause, minPause)
 	pause -= s.call.Lock.Machine.N(pause / 3) // standbys that poll together would split the vote
 	chans.SleepEither(min(pause, s.call.MaxWait-elapsed), ctx.Done(), s.call.Closed)
@@ -194,7 +226,9 @@ func (s *Standby) TakesOver() bool { return s.holders.certain }
 // time, which is beyond the duration of Once. Counted from a late takeover, that duration would swallow the next tick.
 func (s *Standby) Retention() (retain, tail time.Duration) {
 	rest := s.restOfDuration()
-	retain = max(rest, s.afterJob())
+	_, roundTrip := s.call.Lock.Nodes.RoundTrips()
+	forStandbys := min(s.afterJob()+backlogFactor*s.call.Gate.backlog(roundTrip), owner.MaxTail)
+	retain = max(rest, forStandbys)
 	return retain, retain - rest
 }
 

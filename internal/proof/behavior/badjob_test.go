@@ -112,6 +112,16 @@ func TestDeployEndsWithAFinishedJob(t *testing.T) {
 	}
 }
 
+// The renewals end at the limit, and each holder releases its key shortly before it would expire.
+func TestSlowStopAfterMaxHoldIsNoDeath(t *testing.T) {
+	onEachDeployment(t, func(k *tick, process func() *locktest.Process) {
+		runs, errs := endRuns(k.World, process, 3, stopInOrder, redlatch.WithMaxHold(5*time.Second))
+		if err := errors.Join(errs...); runs != 4 || err != nil {
+			k.Errorf("got %d runs and %v, want 4 runs and no error", runs, err)
+		}
+	})
+}
+
 func TestOnceDoesNotOutwaitTheMarkOfAnotherProgram(t *testing.T) {
 	onEachDeployment(t, func(k *tick, process func() *locktest.Process) {
 		k.Must(process().NewMutex(locktest.Name, locktest.DropIn, redlatch.WithExpiry(time.Minute)).TryLock(k.Context()))

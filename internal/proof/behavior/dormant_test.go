@@ -132,6 +132,25 @@ func TestClientRemembersItsLatestThousandJobs(t *testing.T) {
 	})
 }
 
+func TestEndedTicksDisplaceNoJob(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		p := w.NewProcess()
+		for i := range 100 {
+			finishJob(w, p, fmt.Sprint("daily:", i))
+		}
+		for range 10 {
+			for i := range 300 {
+				_, err := p.Once(w.Context(), fmt.Sprint("frequent:", i), period/2, noWork)
+				w.Must(err)
+			}
+			time.Sleep(period)
+		}
+		w.LoseData(w.Nodes)
+		time.Sleep(restored)
+		wantFinished(w, "daily:0", true)
+	})
+}
+
 func TestRetainedKeysDoNotDelayTheHeartbeat(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		p := w.NewProcess()
@@ -170,6 +189,29 @@ func TestRetentionOutlastsAnOutage(t *testing.T) {
 				})
 			}
 		}
+	}
+}
+
+// The server keeps running, so no pause holds the standbys back. The lock expires during the outage.
+func TestStandbysWaitForARetentionAfterAnOutage(t *testing.T) {
+	for outage := 12 * time.Second; outage < 15*time.Second; outage += 300 * time.Millisecond {
+		locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+			k := newTick(w)
+			k.work = 5 * time.Second
+			replicas := []*replica{k.call(), k.call(), k.call()}
+			refuse := func(err error) {
+				for _, r := range replicas {
+					for _, link := range r.Links {
+						link.Refuse(err)
+					}
+				}
+			}
+			time.Sleep(k.work - time.Second)
+			refuse(locktest.ErrDown)
+			time.Sleep(outage)
+			refuse(nil)
+			k.want(1, 1, 1)
+		})
 	}
 }
 

@@ -13,17 +13,18 @@ import (
 	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 )
 
-// One poll for each job takes a replica longer than a retention may wait.
+// One poll for each job takes a replica longer than a retention may wait, and than the duration lasts.
 func TestManyJobsAtOneTickRunOnceEach(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		const jobs = 450
 		var runs, failures atomic.Int64
 		var calls sync.WaitGroup
-		for range 3 {
+		for replica := range 3 {
 			l := redlatch.New(newQueueingPool(w.Nodes[0]))
 			for i := range jobs {
 				calls.Go(func() {
-					_, err := l.Once(w.Context(), fmt.Sprint("job:", i), halfPeriod, func(context.Context) error {
+					time.Sleep(time.Duration((i + replica*jobs/3) % jobs)) // each replica begins with another job
+					_, err := l.Once(w.Context(), fmt.Sprint("job:", i), period/2, func(context.Context) error {
 						runs.Add(1)
 						time.Sleep(time.Second)
 						return nil
