@@ -79,8 +79,8 @@ func (r *Round) restoreFor(i int, ttl time.Duration) (protocol.Answer, error) {
 	return a, r.recordAnswer(i, &q, a, err)
 }
 
-// passGuardAgain is called before an extension with the restart guard, if node i has already confirmed a release of the value.
-// It has the results of [Round.settleUnsent].
+// passGuardAgain is called before an extension with the restart guard, if node i has already confirmed a release of the value,
+// or may have the key only from a [replacement]. It has the results of [Round.settleUnsent].
 //
 // Exclusion: if the node still has the key, there are two possible reasons. Either the node has handed the lock to this
 // client, or it was replaced by a replica that missed the release. Such a replica may also be unaware that the old server has
