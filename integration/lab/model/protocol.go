@@ -91,6 +91,8 @@ type node struct {
 	// releasedWaiting[i] is true if client i+1 deleted its key on this node while waiting for the lock, and has not set
 	// the key again since.
 	releasedWaiting [3]bool
+	// unguarded[i] is true if client i+1 has replaced a retained key on this node, which has not granted it the lock since.
+	unguarded [3]bool
 	// releasedForGood[i] is true if the node has run the last release of client i+1: see recordRelease.
 	releasedForGood [3]bool
 	// oldKeys[i] is the number of ticks until the key of client i+1 expires in an old copy of the data, such as a
@@ -117,6 +119,7 @@ type client struct {
 	reads         bool // the client uses WithShared
 	extends       bool // the client has asked the nodes to extend the lock
 	standsIn      bool // the client has asked the node to set a stand-in
+	finished      bool // the client has asked the nodes to retain its job: see ticks.go
 	delaying      bool // the client holds the lock, but has not begun its work: see WithStartDelay
 	delay         int8 // ticks until the client may begin its work
 	token         int8 // the fencing token of the client's lock
@@ -185,6 +188,7 @@ func (s *step) grant() bool {
 	}
 	s.setKey(s.expiry())
 	s.node.releasedWaiting[s.clientID-1] = false
+	s.node.unguarded[s.clientID-1] = false
 	if s.Tokens > 0 {
 		s.issueToken(s.latestToken() + 1)
 	}
@@ -252,7 +256,7 @@ func (s *step) holdLock() bool {
 func (s *step) checkOtherHolders() {
 	for _, other := range s.clients {
 		switch {
-		case s.Overlap, other.delaying, other.reads && s.client.reads:
+		case s.Overlap, other.delaying, other.finished, other.reads && s.client.reads:
 		case other.phase == holding && other.reads != s.client.reads:
 			s.broken = WriterBesideReader
 		case other.phase == holding, other.phase == retaining:
@@ -311,6 +315,7 @@ func (s *step) askToRetain() bool {
 		return false
 	}
 	s.client.phase, s.client.nextUntil = retaining, s.retention()
+	s.client.finished = s.Ticks
 	s.forgetAnswers()
 	return true
 }
@@ -329,9 +334,9 @@ func (s *step) retained() bool {
 // extend renews the client's own key on a node. The node also learns the fencing token of the lock. If the client has
 // deleted this key while it waited for the lock, the key that is now on the node may be an old copy that a fault has
 // restored. The client can extend such a key only after the waiting time of the restart guard is over. The same applies
-// to a takeover.
+// to a takeover, and to a key that has replaced a retained one.
 func (s *step) extend() bool {
-	doubtful := s.node.releasedWaiting[s.clientID-1] || s.client.phase == inheriting
+	doubtful := s.node.releasedWaiting[s.clientID-1] || s.node.unguarded[s.clientID-1] || s.client.phase == inheriting
 	old := doubtful && s.node.dataAge < s.Guards[s.clientID-1] && !s.CountsOldKeys
 	switch {
 	case !s.client.extends || old:
@@ -413,7 +418,7 @@ func (s *step) giveUp() bool {
 // endLock ends the client's attempt to acquire the lock, or its use of the lock. The client's keys remain on the nodes
 // until the releases arrive, or until the keys expire.
 func (s *step) endLock() bool {
-	*s.client = client{phase: ended, config: s.client.config, reads: s.client.reads, extends: s.client.extends, standsIn: s.client.standsIn}
+	*s.client = client{phase: ended, config: s.client.config, reads: s.client.reads, extends: s.client.extends, standsIn: s.client.standsIn, finished: s.client.finished}
 	s.forgetReads()
 	s.forgetAnswers()
 	return true

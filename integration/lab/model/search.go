@@ -96,6 +96,9 @@ func (w *World) moves() (moves []move) {
 	if w.StandsIn {
 		rules = append(rules, standInRules...)
 	}
+	if w.Ticks {
+		rules = append(rules, tickRules...)
+	}
 	if w.TakesOver {
 		rules = append(rules, passValue)
 	}

@@ -22,6 +22,8 @@ type World struct {
 	Protections [3]protection // of each client without the restart guard and the start delay: see pause.go
 	StandsIn    bool          // holders set stand-ins: see standin.go; needs one node
 
+	Ticks bool // clients call Once at different ticks: see ticks.go
+
 	// Thirds makes a tick a third of the expiry. Only then can the answer to a renewal prolong the lock although a later
 	// renewal is under way.
 	Thirds bool
@@ -88,6 +90,10 @@ type World struct {
 	LogEndsPause   bool // a restart from an append-only file makes a client forget the restart before it
 	NoYoungDelay   bool // a watchful client does not delay its work
 	NoHeartbeat    bool // a holder need not notice a loss
+
+	ReplacementVotes   bool // a node that has replaced a retained key counts for the new tick, without an acquire
+	ExtendsReplacedKey bool // the restart guard does not apply when a client extends a key that only a replacement has set
+	ReplacesAnyKey     bool // a new tick also replaces the key of a holder
 
 	StandInKeepsValue bool // a stand-in has the value of the lost lock
 	ReleaseHidesLoss  bool // Unlock succeeds if it has released a stand-in
