@@ -42,7 +42,8 @@ type totals struct {
 	scenarios, messages        int
 	granted, extended, failed  int
 	functions, lostLocks       int // functions that Do has run, and how many of them lost the lock
-	standIns                   int
+	standIns, restorations     int
+	promptTicks, abandoned     int // see judge
 	retained                   int // locks that WithMinHold kept locked after the function had returned
 	fenced, quarantined        int // locks with a fencing token, and requests that the restart guard refused
 	permits, groups, takeOvers int // composite calls that have begun their work
@@ -151,6 +152,9 @@ func (c *campaign) add(seed uint64, o outcome) {
 		c.totals.functions += len(w.judge.functions)
 		c.totals.lostLocks += w.judge.lostLocks
 		c.totals.standIns += w.judge.standIns
+		c.totals.restorations += w.judge.restorations
+		c.totals.promptTicks += w.judge.promptTicks
+		c.totals.abandoned += w.judge.abandoned
 		c.totals.retained += len(w.judge.retained)
 		c.totals.renewed += len(w.judge.renewed)
 		for _, fences := range w.judge.fences {
@@ -219,12 +223,13 @@ func (s *totals) String() string {
 	row("stand-ins", "%d", s.standIns)
 	row("composite calls", "%d with a permit, %d with several names, %d with a given value", s.permits, s.groups, s.takeOvers)
 	row("renewed mutexes", "%d", s.renewed)
-	row("calls of Once", "%d ran the job, %d did not", s.jobs, s.skipped)
+	row("calls of Once", "%d ran the job, %d did not, %d of which gave up", s.jobs, s.skipped, s.abandoned)
+	row("ticks of an idle job", "%d ran at once", s.promptTicks)
 	row("readers", "%d; %d pairs held a lock together", s.readers, s.readerOverlaps)
 	row("bookings", "%d; %d grants arrived, %d accepted, in %d of %d scenarios with one node",
 		s.bookings.requests, s.bookings.arrived, s.bookings.accepted, s.withGrants, s.oneNode)
 	row("ghosts", "%d keys were granted after their attempt had ended, and expired", s.bookings.ghosts)
-	row("locks retained", "%d", s.retained)
+	row("locks retained", "%d; %d requests set such a key again", s.retained, s.restorations)
 	row("fencing tokens", "%d; %d pairs do not rise, because a clock was behind", s.fenced, s.clocksBehind)
 	row("refused by restart guard", "%d", s.quarantined)
 	row("excused", "%d pairs of holders, because nodes lost data", s.excused)

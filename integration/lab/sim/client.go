@@ -200,6 +200,9 @@ func (c *client) tryReconfigure() (wait time.Duration) {
 	if slices.ContainsFunc(w.judge.retained, func(h history.Hold) bool { return now < h.To }) {
 		return 0 // WithMinHold still keeps a lock locked, possibly for a client that was killed
 	}
+	if slices.ContainsFunc(w.judge.successes, func(s success) bool { return s.isRetainedAt(now) }) {
+		return 0
+	}
 	if wait = w.leftOldAt + w.minJointTime(now) - now; w.s.extras && c.epoch == 1 && wait > 0 {
 		return wait
 	}

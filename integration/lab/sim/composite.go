@@ -35,6 +35,8 @@ type compositePlan struct {
 	takesOver  bool  // the call takes lock 0 over, if another call has left a value
 	detaches   bool  // the call ends with Detach
 	reads      bool  // the call uses WithShared: see readers.go
+	fatal      bool  // the job of Once kills its client instead of finishing
+	exits      bool  // the client ends without closing its Locker, once its call of Once has run the job
 	maxWait    time.Duration
 	persistent bool // the timeout of the cycle outlasts all faults and all work, so the call must succeed
 }

@@ -26,6 +26,9 @@ type compositeCall struct {
 	// can be never.
 	began, lastValid, ended time.Duration
 	cause                   error // why the context was cancelled before the work had ended, or nil
+
+	err     error // the result of the call
+	longKey longKey
 }
 
 // A heldLock is one of the locks of a composite call.
@@ -76,10 +79,15 @@ func (c *client) runCompositeCycle(worker int, cy *cycle) {
 	err := k.call(ctx)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if k.returned = w.now(); w.log != nil {
+	k.returned = w.now()
+	k.err = err
+	if w.log != nil {
 		w.logEvent(k.returned, c.name, "%v has returned: %v", k, err)
 	}
 	w.judge.compositeReturned(k, err)
+	if cy.plan.exits && k.began != never {
+		c.die("exits")
+	}
 }
 
 // call calls the methods of the Locker.
@@ -175,7 +183,12 @@ func (k *compositeCall) newValue(m *mutex) string {
 	if k.hasOwner() {
 		holder = k.owner(m.lock)
 	}
-	value := k.client.defaultValue(holder, fmt.Sprintf("%s#%d", k.owner(m.lock), m.values), m.values)
+	name := fmt.Sprintf("%s#%d", k.owner(m.lock), m.values)
+	value := k.client.defaultValue(holder, name, m.values)
+	if k.cycle.method == byOnce {
+		value = k.client.jobValue(holder, name, m.values)
+		w.judge.jobCalls[holder] = k
+	}
 	w.judge.compositeValues[value] = k
 	return value
 }
@@ -187,6 +200,7 @@ func (k *compositeCall) work(ctx context.Context) error {
 		defer stop()
 		for step := uint64(1); step <= 2 && k.sleep(ctx, k.cycle.workTime/2, k.cycle.key()+step); step++ {
 		}
+		k.dieIfFatal(ctx)
 		k.end(ctx)
 	}
 	time.Sleep(jitter(k.cycle.key() + 5)) // so that the release does not begin at the same moment as another event

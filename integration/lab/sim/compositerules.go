@@ -7,6 +7,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/lab/sim/history"
+	"github.com/redlatch/redlatch/internal/owner"
 )
 
 // rule returns the rule that the call breaks if it works without holding its locks alone.
@@ -142,7 +143,7 @@ const maxPermitIdle = time.Second
 // the key was released or expired.
 func (j *judge) compositeKeyGone(node int, k *compositeCall, gone key, at time.Duration) {
 	c := k.client
-	if k.returned == never || k.cycle.plan.detaches || gone.reserved || c.killed || j.world.s.mayRestoreKeys(node, never) {
+	if k.returned == never || k.cycle.plan.detaches || owner.IsAbandoned(gone.value) || gone.reserved || c.killed || j.world.s.mayRestoreKeys(node, never) {
 		return
 	}
 	fewConnections := j.world.s.fullLinks || c.spec.poolSize > 0

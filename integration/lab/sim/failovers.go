@@ -3,7 +3,6 @@ package sim
 import (
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/redlatch/redlatch"
@@ -213,7 +212,7 @@ func (w *world) expiredOnOldMaster(node int, h history.Hold, by time.Duration) b
 		return false
 	}
 	copied := h
-	copied.Value = strings.TrimSuffix(h.Value, "/retained")
+	copied.Value = w.judge.heldValue(h.Value)
 	end := min(by, old.demotedAt())
 	return old.grantedAt(copied, old.fault.at, false) != never && old.grantedAt(copied, end, false) == never &&
 		old.grantedAt(h, end, false) == never && w.servers[node].grantedAt(h, by, false) != never

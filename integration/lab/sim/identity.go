@@ -78,6 +78,9 @@ func (s *server) look(t time.Duration, inner string, args []any) (any, error) {
 
 // beat simulates the script beat.lua, which wraps the script with the given name.
 func (s *server) beat(t time.Duration, inner string, args []any) (any, error) {
+	if args[len(args)-1] == protocol.MemoryUnknown { // a simulated server is never full
+		args = args[:len(args)-1]
+	}
 	reply, err := s.runScript(t, inner, args)
 	if err != nil {
 		return nil, err

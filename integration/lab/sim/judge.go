@@ -35,19 +35,25 @@ type judge struct {
 	compositeValues map[string]*compositeCall // the latest call that has generated a value or taken it over
 	readers         map[string]*compositeCall // by the owner in their values
 	takers          map[string]*compositeCall // the latest call that has begun its work, by the value that it was given
+	jobCalls        map[string]*compositeCall // the calls of Once, by the owner in their values
 	successes       []success                 // of the job of Once
+
+	retainedKeys map[string]*retainedKey // by the retained value
+	retainedAs   map[string]string       // the retained value, by the value of its holder
 
 	acquisitions map[string]*acquisition // by value
 
 	holders    map[holder]*holderRecord
 	detached   map[string]bool // the values that a release has given to a successor
 	retentions []retention
+	memories   []memory
 
 	granted, extended, failed int
 	bookings                  bookingCounts
 	mostPending               int
 	lostLocks, quarantined    int
-	standIns                  int
+	standIns, restorations    int
+	promptTicks, abandoned    int // ticks that had to run at once, and calls of Once that have given up
 	excusedOverlaps           int // how often two clients held a lock at once because of an injected fault
 	readerOverlaps            int // how often two readers held a lock at once
 	clocksBehind              int // how often a fencing token did not rise because a clock was behind
@@ -83,6 +89,7 @@ type try struct {
 	unlockCalled time.Duration         // when the program last asked for the release
 	acquireLeft  map[int]time.Duration // for each node: see judge.commandLeaves
 	releasedOn   quorum.Set            // the nodes that have confirmed this release
+	foundOn      quorum.Set            // the nodes on which the value was in the way of its own retained key
 	sentTwiceTo  quorum.Set            // the nodes to which the client has sent a second copy of a release
 }
 
@@ -135,6 +142,9 @@ func newJudge(w *world) *judge {
 		world: w, tries: make(map[string]*try), killedAt: make(map[string]time.Duration),
 		compositeValues: make(map[string]*compositeCall), readers: make(map[string]*compositeCall),
 		takers:       make(map[string]*compositeCall),
+		jobCalls:     make(map[string]*compositeCall),
+		retainedKeys: make(map[string]*retainedKey),
+		retainedAs:   make(map[string]string),
 		acquisitions: make(map[string]*acquisition),
 		detached:     make(map[string]bool),
 		holders:      make(map[holder]*holderRecord),
@@ -203,10 +213,18 @@ func (j *judge) requestSent(l *link, req protocol.Request, key, now time.Duratio
 	if req.Identifies || l.client.standIns.of(req) != nil {
 		return
 	}
+	if isRestoration(req) {
+		j.checkRestoration(l, req, now)
+		return
+	}
+	j.renamingSent(l, req, now)
 	j.topUpSent(l, req, now)
 	t := j.tries[req.Value]
 	if t != nil && req.RetainAs != "" {
 		j.checkRetainRequest(t)
+	}
+	if t != nil && req.RetainAs != "" && t.foundOn.Has(l.node) {
+		return // the request sets the retained key again, on a master that has missed the retention
 	}
 	if t != nil && req.Op == protocol.Release {
 		if req.FirstSent.IsZero() { // a copy can always cross the answer to the request
@@ -260,6 +278,8 @@ func (j *judge) requestDone(l *link, req protocol.Request, round, asked, now tim
 		}
 	}
 	j.recordMaster(l, req, a, err)
+	j.keyShown(req, a)
+	j.restorationDone(l, req, a)
 	if req.Identifies {
 		return // the answer of the heartbeat is no vote
 	}
@@ -440,11 +460,13 @@ func (j *judge) checkCalls() {
 			holds[i].To = max(holds[i].From, min(holds[i].To, at))
 		}
 	}
-	holds = slices.Concat(holds, j.retained, j.compositeHolds())
+	holds = slices.Concat(holds, j.retained, j.tails(), j.compositeHolds())
 	j.checkExclusion(holds)
 	j.checkCancelledBeforeNextHolder(holds)
 	j.checkDefences(holds)
 	j.checkStandbys()
+	j.checkTicks()
+	j.checkRemembered()
 	j.checkFences()
 	for _, r := range j.retentions {
 		j.checkRetainedToppedUp(r)

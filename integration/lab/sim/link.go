@@ -69,7 +69,6 @@ func (l *link) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, 
 		req.Wait, req.Again, req.HandOver, req.Permits = false, false, false, nil
 		req.Pass = nil
 	}
-	req = w.replaceRetainedValue(req)
 	w.judge.checkCaller(ctx, l, req)
 	w.judge.checkStandInRequest(l, req, issued)
 	key := l.requestKey(withReproducibleValue(req))
@@ -127,21 +126,6 @@ func (l *link) countRequest(req protocol.Request, change int) {
 	if l.pending += change; req.Detour {
 		l.detours += change
 	}
-}
-
-// replaceRetainedValue makes req reproducible. When WithMinHold keeps a lock after the work is done, the lock's key
-// gets a new random value. The method replaces that value with one that is the same in each replay.
-func (w *world) replaceRetainedValue(req protocol.Request) protocol.Request {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if req.RetainAs != "" && w.judge.compositeValues[req.RetainAs] == nil { // the value of Detach is not random
-		w.retainedValues[req.RetainAs] = req.Value + "/retained"
-		req.RetainAs = w.retainedValues[req.RetainAs]
-	}
-	if value, ok := w.retainedValues[req.Value]; ok {
-		req.Value = value
-	}
-	return req
 }
 
 // withReproducibleValue returns req with a value that is the same in each replay, if req concerns a reader.

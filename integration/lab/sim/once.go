@@ -9,7 +9,8 @@ import (
 )
 
 // Only the seeds of this file have calls of Once, which are composite calls. Their scenarios begin as ordinary ones, and the
-// generator then converts all clients. A few of these seeds deliver the value of a detached lock twice instead.
+// generator then converts all clients. A few of these seeds deliver the value of a detached lock twice instead. Half of the seeds
+// play a schedule: see ticks.go.
 
 // firstOnceSeed is the first seed whose scenario has calls of Once. These seeds end at firstHotSeed.
 const firstOnceSeed = firstHotSeed * 3 / 4
@@ -26,6 +27,10 @@ const (
 // addOnce converts all clients of s, so that they call Once with the same duration.
 func (g *generator) addOnce(s *scenario) {
 	s.composite = true
+	if hasTicks(s.seed) {
+		g.addTicks(s)
+		return
+	}
 	d := g.between(minOnce, max(3*minOnce, 4*s.unit))
 	plan := func(_ *scenario, cy *cycle) { cy.method, cy.minHold = byOnce, d }
 	if s.deliversTwice = !s.reconfigures && g.chance(0.1); s.deliversTwice {
@@ -97,6 +102,30 @@ func (k *compositeCall) job(ctx context.Context) error {
 	return err
 }
 
+// dieIfFatal kills the client if its job does that, and was not stopped before.
+func (k *compositeCall) dieIfFatal(ctx context.Context) {
+	c, w := k.client, k.client.world
+	if !k.cycle.plan.fatal || ctx.Err() != nil {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	c.die("is killed by its job")
+}
+
+// die kills the client for the given reason, unless it is dead. The caller holds the world's mu.
+func (c *client) die(reason string) {
+	w := c.world
+	if c.killed {
+		return
+	}
+	if w.log != nil {
+		w.logEvent(w.now(), c.name, "%s", reason)
+	}
+	c.kill(w.now())
+	w.countFault(kill)
+}
+
 var _ protocol.Reader = (*link)(nil)
 
 // Read implements [protocol.Reader]. A standby reads the key of a node that grants no locks.
@@ -105,7 +134,11 @@ func (l *link) Read(ctx context.Context, req protocol.Request) (protocol.Entry, 
 	key := l.requestKey(req)
 	l.client.maybePause(key, 1)
 	defer l.client.maybePause(key, 2)
-	return l.redis.Read(&requestContext{Context: ctx, key: key}, req)
+	entry, err := l.redis.Read(&requestContext{Context: ctx, key: key}, req)
+	l.world.mu.Lock()
+	defer l.world.mu.Unlock()
+	l.world.judge.entryShown(l.client, entry)
+	return entry, err
 }
 
 // Scan implements [protocol.Reader]. No scenario calls it.

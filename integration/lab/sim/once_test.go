@@ -14,6 +14,20 @@ func TestJobsRunAndMutexesAreRenewed(t *testing.T) {
 	}
 }
 
+// The scenarios with ticks give each of their rules something to judge.
+func TestTicksRunAndJobsAreRemembered(t *testing.T) {
+	var c campaign
+	covered := func(s *totals) bool { return s.promptTicks > 0 && s.abandoned > 0 && s.restorations > 0 }
+	for seed := uint64(firstOnceSeed + 1); seed <= firstOnceSeed+300 && !covered(&c.totals); seed++ {
+		if hasTicks(seed) {
+			c.add(seed, play(t, generate(seed), nil))
+		}
+	}
+	if s := &c.totals; !covered(s) {
+		t.Errorf("got %d prompt ticks, %d calls that gave up, and %d keys set again; want some of each", s.promptTicks, s.abandoned, s.restorations)
+	}
+}
+
 func TestOnceSeedsReplay(t *testing.T) { checkReplays(t, firstOnceSeed, 20, 3) }
 
 // A standby must not wait for ever for a read that a driver without timeouts has lost.

@@ -53,6 +53,7 @@ func (j *judge) lockRetained(f *function, d time.Duration) {
 	if h.From < h.To {
 		j.retained = append(j.retained, h)
 		j.retentions = append(j.retentions, retention{f.mutex, h})
+		j.memories = append(j.memories, memory{f.mutex, h.Value, period{h.From, h.To}})
 	}
 	for i, s := range w.servers {
 		if s.spec.wrongRate || s.offset != 0 || c.clockChanges() {

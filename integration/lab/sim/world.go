@@ -43,7 +43,6 @@ type world struct {
 	done              bool              // processEvents must return
 	healedAt          time.Duration     // when all faults ended, or never
 	leftOldAt         time.Duration     // the last time that a client stopped using the old configuration
-	retainedValues    map[string]string // maps each random Request.RetainAs value to a reproducible one
 	leftValue         string            // the value for the next call that takes a lock over, or ""
 	delivered         int
 	faults            [faultKinds]int  // how often each kind of fault took effect
@@ -54,7 +53,7 @@ func newWorld(s *scenario, log *[]history.Event) *world {
 	n := len(s.nodes)
 	w := &world{
 		s: s, start: time.Now(), next: -1, log: log,
-		healedAt: never, retainedValues: make(map[string]string), oldMasters: make([]*oldMaster, n),
+		healedAt: never, oldMasters: make([]*oldMaster, n),
 		down: make([]bool, n), hung: make([]int, n), heldRequests: make([][]*message, n), inFlight: make([][]*message, n),
 		subscriptions: make([][]*subscription, n), heldSubscriptions: make([][]*subscription, n),
 	}
@@ -283,6 +282,7 @@ func (w *world) logEvent(now time.Duration, column, format string, args ...any) 
 // legible returns text without the random parts of names and values.
 func legible(text string) string {
 	text = defaultParts.ReplaceAllString(text, "#$1")
+	text = tailParts.ReplaceAllString(text, "$1")
 	text = bookingNumbers.ReplaceAllString(text, "book")
 	text = readerOwners.ReplaceAllString(text, "$1")
 	return randomParts.ReplaceAllString(channelNames.ReplaceAllString(text, "channel"), "")
