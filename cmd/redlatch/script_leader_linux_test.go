@@ -144,11 +144,21 @@ func TestHangUpReachesSetsid(t *testing.T) {
 // Ctrl-Z and fg work in the command's new group.
 func TestSuspendMovedCommand(t *testing.T) {
 	t.Parallel()
-	h, s := startCaller(t, map[string]string{"caller": "$lock nice timeout 600 sh work; echo $? >status", "work": gated})
+	const work = `echo >began; read line; exit 3` // does not fork, because a shell cannot stop during a vfork
+	h, s := startCaller(t, map[string]string{"caller": "$lock nice timeout 600 sh work; echo $? >status", "work": work})
 	h.awaitWatchedCommand(s)
 	h.awaitForeground(s, "sh work")
-	suspend("sh work", "fg")(h, s)
-	h.touch("finish")
+	h.await("the stop", func() bool { // the SIGCONT that accompanies the terminal's move can undo the first Ctrl-Z
+		s.typeText(ctrlZ)
+		return s.matchWithin(testTimeout/4, "Stopped")
+	})
+	h.await("the stop of the step and the run", func() bool {
+		_, awake := h.states("sh work")
+		return awake == 0
+	})
+	s.typeText("fg\n")
+	h.awaitForeground(s, "sh work")
+	s.typeText("\n")
 	if status := h.number("status"); status != 3 {
 		t.Errorf("got the status %d, want 3", status)
 	}
@@ -157,12 +167,15 @@ func TestSuspendMovedCommand(t *testing.T) {
 // Ctrl-Z cannot stop another session, so it stops only the caller. Redlatch keeps running, and releases the lock in time.
 func TestSuspendSparesSetsid(t *testing.T) {
 	t.Parallel()
-	h, s := startCaller(t, map[string]string{"caller": "$lock setsid sh work; echo $? >status", "work": gated})
+	h, s := startCaller(t, map[string]string{
+		"caller": "$lock setsid sh work; echo $? >status",
+		"work":   `sh step; exit 3`,
+		"step":   `trap exit TSTP; ` + idle, // ends when redlatch has forwarded the signal
+	})
 	h.awaitFile("began")
 	h.awaitForeground(s, "sh caller")
 	s.typeText(ctrlZ)
 	s.waitFor("Stopped")
-	h.touch("finish")
 	h.await("the release", func() bool { return !h.server.Exists("job") })
 	s.typeText("fg\n")
 	if status := h.number("status"); status != 3 {
