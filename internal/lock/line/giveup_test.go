@@ -34,7 +34,7 @@ func TestLockGivesUp(t *testing.T) {
 		// In addition to its tries, the client sends acquire requests to join the wait queue. It also sends one
 		// whenever its process has sent nothing for 0.7 s. The release removes the client from the queue.
 		for i := range w.Nodes {
-			got := w.TakeSent(i)
+			got := w.TakeSentBesideBeats(i)
 			if n := len(got) - 1; n < 4 || n > 4+2+len(w.Nodes)+9 || !slices.Equal(got, append(slices.Repeat([]protocol.Op{protocol.Acquire}, n), protocol.Release)) {
 				w.Errorf("node %d received %v, want several acquires and one release", i, got)
 			}

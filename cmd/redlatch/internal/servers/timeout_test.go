@@ -98,8 +98,9 @@ func TestLockerHasNodeTimeout(t *testing.T) {
 			c, pools := simulated(1, timeout)
 			pools[0].Delay(2*time.Second, 0)
 			defer time.Sleep(time.Hour) // lets the probes and the pending releases end
-			l := c.Locker()
-			if err := l.NewMutex("lock").TryLock(t.Context()); (err == nil) != want || errors.Is(err, redlatch.ErrConfig) {
+			m := c.Locker().NewMutex("lock")
+			defer m.Unlock(t.Context())
+			if err := m.TryLock(t.Context()); (err == nil) != want || errors.Is(err, redlatch.ErrConfig) {
 				t.Errorf("node timeout %v: got %v, want success %v", timeout, err, want)
 			}
 		})
