@@ -12,6 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/pool"
 )
 
 // A Client describes a client of either library.
@@ -68,10 +69,19 @@ func (c *commander) node(front protocol.Commander) *driver.Node {
 	n.Known = len(c.client.Own) > 0
 	n.Client.Multiplexes = true
 	n.Client.Spreads = c.client.Cluster
+	n.Client.Down = c.down
 	if c.client.Nodes != nil {
 		n.Masters = c.masters
 	}
 	return n
+}
+
+// down implements [traits.Traits.Down]. After a failed dial, a closed client of rueidis would connect again for a command.
+func (c *commander) down(context.Context) error {
+	if c.isOpen() {
+		return nil
+	}
+	return pool.ErrClientClosed
 }
 
 type commander struct {

@@ -1,6 +1,7 @@
 package rueidis_test
 
 import (
+	"errors"
 	"reflect"
 	"testing"
 	"time"
@@ -12,6 +13,8 @@ import (
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/internal/protocol/protocoltest"
 	"github.com/redlatch/redlatch/internal/rueidis/rueidistest"
+	"github.com/redlatch/redlatch/internal/traits"
+	"github.com/redlatch/redlatch/pool"
 	driver "github.com/redlatch/redlatch/pool/rueidis"
 )
 
@@ -66,4 +69,15 @@ func TestAssumedPanicAboutSlots(t *testing.T) {
 		drivertest.Assume(t, "a builder panics with a known string if keys are in different slots", recover(), text)
 	}()
 	connect(t, rueidistest.NewCluster(t), "").B().Del().Key("a", "b")
+}
+
+// The heartbeat must not send a command, for which the closed client might dial again.
+func TestClosedClientIsDown(t *testing.T) {
+	client := connect(t, protocoltest.NewServer(t).Addr(), "")
+	abilities, _ := traits.Of(driver.NewPool(client))
+	open := abilities.Down(t.Context())
+	client.Close()
+	if closed := abilities.Down(t.Context()); open != nil || !errors.Is(closed, pool.ErrClientClosed) {
+		t.Errorf("got %v, and %v after Close; want nil and ErrClientClosed", open, closed)
+	}
 }

@@ -6,8 +6,13 @@ import (
 	"time"
 )
 
-// maxMemories limits the dormant keys of one kind, and thus the reads for a nearly full server.
-const maxMemories = 1000
+const (
+	// maxMemories limits the dormant keys of one kind, and thus the reads for a nearly full server.
+	maxMemories = 1000
+
+	// From sweepFrom keys on, those that have ended are dropped. The rest of the room is for keys that arrive during a sweep.
+	sweepFrom = maxMemories / 2
+)
 
 // A Memory contains the latest dormant keys of one kind that a client watches on one server. The zero value is ready for use, and
 // is safe for concurrent use.
@@ -49,7 +54,7 @@ func (m *Memory) inTheWayOf(w DormantWard) (others []DormantWard) {
 	if place := m.places[w.Identity()]; place != nil {
 		return []DormantWard{place.Value.(DormantWard)}
 	}
-	if m.order.Len() < maxMemories || time.Since(m.swept).Abs() < sweepInterval {
+	if m.order.Len() < sweepFrom || time.Since(m.swept).Abs() < sweepInterval {
 		return nil
 	}
 	m.swept = time.Now()

@@ -58,7 +58,7 @@ func (s *Standby) read(ctx context.Context, f *lease.Failure, polled time.Time) 
 		atOnce.read = polled
 		switch {
 		case refused, // as in the pause after a restart; the key might expire unseen
-			taken && r.Owner == "",                                // a pool of redsync may not name the holder
+			taken && r.TTL == 0, // a pool of redsync may not tell the holder, or its time to live
 			k.covers(s.call.Began) != atOnce.covers(s.call.Began): // the try may have waited for another node
 			unclear = unclear.With(r.Node)
 		}
@@ -75,12 +75,17 @@ func (s *Standby) readAgain(ctx context.Context, nodes quorum.Set, keys []key) {
 	ctx, cancel := context.WithTimeout(ctx, reader.Limits.QuorumTimeout) // a pool may ignore its timeouts
 	defer cancel()
 	for _, i := range nodes.Nodes() {
-		keys[i] = key{server: keys[i].server}
+		if keys[i].ttl != 0 { // without the right to PTTL, the value is all that a call can learn
+			keys[i] = key{server: keys[i].server}
+		}
 	}
 	read := func(ctx context.Context, i int) (protocol.Answer, error) {
 		return reader.Holder(ctx, k.Nodes.All[i], k.Key)
 	}
 	for i, reply := range survey.Each(ctx, nodes, reader.Background.Go, read) {
+		if reply.Err != nil {
+			continue
+		}
 		keys[i].value = reply.Value.Owner
 		keys[i].ttl = reply.Value.TTL
 		keys[i].read = k.Machine.Now()
