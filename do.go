@@ -60,8 +60,8 @@ var errNilFunction = badConfig("the function is nil")
 // enter acquires the lock, and returns when the work may begin. The result is derived from the context work.
 func (m *Mutex) enter(work context.Context, call *scope.CallContext) (*lockContext, error) {
 	m.leaveMinHoldToWork()
-	if m.terms.Once {
-		return m.standBy(work, call)
+	if m.enterJob != nil {
+		return m.enterJob(m, work, call)
 	}
 	l, err := m.obtain(call)
 	if err != nil {

@@ -146,6 +146,7 @@ func (m *Mutex) checkOnce(ctx context.Context) error {
 
 // asJob is the last option of Once.
 func asJob(p private.Mutex) {
+	mutexOf(p).enterJob = (*Mutex).standBy
 	terms := p.Terms()
 	terms.Once = true
 	terms.Watchful = true

@@ -38,6 +38,8 @@ func (p *privateMutex) Abandon(ctx context.Context) {
 	m.releaseAndReport(call, m.current(), lease.Ending{})
 }
 
+func (p *privateMutex) AsJob() { asJob(p) }
+
 func (p *privateMutex) AwaitRetention(ctx context.Context) bool {
 	return mutexOf(p).current().Lease.AwaitRetention(ctx)
 }

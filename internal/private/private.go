@@ -42,6 +42,10 @@ type Mutex interface {
 	// Extend. If the mutex has no expired lock to reacquire, Reacquire returns that error unchanged.
 	Reacquire(ctx context.Context, lost error) error
 
+	// AsJob is an option that makes Do and Hold stand by as Locker.Once does, with the minimum hold as its duration. They return
+	// dropin.ErrDone if the job has succeeded elsewhere.
+	AsJob()
+
 	// AwaitRetention follows a release that has failed with ErrNotRetained, and reports whether the servers have retained the
 	// key after all. It blocks until that is decided, or until ctx ends.
 	AwaitRetention(ctx context.Context) bool

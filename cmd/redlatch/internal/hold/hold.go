@@ -133,7 +133,7 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 		}),
 	}, c.Options...)
 	if c.Once > 0 {
-		options = append(options, redlatch.WithMinHold(c.Once), standBy)
+		options = append(options, redlatch.WithMinHold(c.Once), private.Mutex.AsJob)
 	}
 	if c.Shared {
 		options = append(options, redlatch.WithShared())
@@ -173,9 +173,6 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 	}
 	return result, err
 }
-
-// standBy is an option that makes redlatch.Locker.Hold acquire the lock as Once does.
-func standBy(m private.Mutex) { m.Terms().Once = true }
 
 // retainUntil returns the end of Once or MinHold for a run that began to wait at the given time. Call it when the command
 // starts. Once counts that wait, and MinHold counts the start delay.
