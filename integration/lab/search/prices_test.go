@@ -16,6 +16,9 @@ var prices = map[string][]allowance{
 		// Measured: 7.4 s instead of 4.5 s, with a leader that is cut off.
 		{twoLeaders, "api= restart=failover drop=leader", margin{1.9, .1}, "does not outwait a holder that is over 2 s late"},
 
+		// Measured: 1.2 s instead of 0.26 s, if that leader extends its lock only shortly before the expiry.
+		{twoLeaders, "api= restart=failover drop=leader every=0.8", margin{1, 1.2}, "does not outwait a holder that is over 2 s late"},
+
 		// Measured: 2 instead of 1 with a distant server, 3.4 instead of 1.9 in a stall, and 4.8 instead of 2 if a busy server fails over.
 		{dials, slowHeartbeat, margin{1.8, 1.6}, ownConnection},
 		{connections, slowHeartbeat, margin{1, 1.5}, ownConnection},
