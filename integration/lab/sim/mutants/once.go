@@ -47,7 +47,7 @@ var onceMutants = []mutant{
 	},
 	{
 		"no retention after job", "the key of a long job is released before the standbys can see it",
-		[]edit{{standbyFile, "max(rest, s.afterJob())", "rest"}}, 300,
+		[]edit{{standbyFile, "max(rest, forStandbys)", "rest + 0*forStandbys"}}, 300,
 	},
 	{
 		"retention from the job", "the duration of Once counts from the end of the job, and swallows the next tick",
@@ -95,7 +95,7 @@ var onceMutants = []mutant{
 	},
 	{
 		"stop is a death", "a standby gives up after two holders have failed or were stopped in order",
-		[]edit{{holdersFile, "if h.latest.fades() {", "if h.latest.value != \"\" {"}}, 300,
+		[]edit{{holdersFile, "if h.latest.hasRunOut(now) {", "if h.latest.value != \"\" {"}}, 300,
 	},
 	{
 		"deaths ignored", "a standby runs a job that has killed two replicas",
