@@ -76,9 +76,11 @@ func (c *commander) node(front protocol.Commander) *driver.Node {
 	return n
 }
 
-// down implements [traits.Traits.Down]. After a failed dial, a closed client of rueidis would connect again for a command.
+// down implements [traits.Traits.Down]. After a failed dial, a closed client of rueidis would connect again for a command. A
+// wrapper may have replaced its closed client, so only a command tells whether it works.
 func (c *commander) down(context.Context) error {
-	if c.isOpen() {
+	isBare := len(c.client.Own) == 1 && c.client.Own[0] == c.client.ID
+	if !isBare || c.isOpen() {
 		return nil
 	}
 	return pool.ErrClientClosed

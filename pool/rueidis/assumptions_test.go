@@ -81,3 +81,16 @@ func TestClosedClientIsDown(t *testing.T) {
 		t.Errorf("got %v, and %v after Close; want nil and ErrClientClosed", open, closed)
 	}
 }
+
+// A wrapper can install a new client, as after a change of the password.
+func TestWrapperThatReplacesItsClientIsNotDown(t *testing.T) {
+	addr := protocoltest.NewServer(t).Addr()
+	first := connect(t, addr, "")
+	wrapper := &struct{ rueidis.Client }{first}
+	abilities, _ := traits.Of(driver.NewPool(wrapper))
+	wrapper.Client = connect(t, addr, "")
+	first.Close()
+	if err := abilities.Down(t.Context()); err != nil {
+		t.Errorf("got %v, want nil", err)
+	}
+}
