@@ -2,6 +2,7 @@ package standby
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/dropin"
@@ -74,22 +75,29 @@ func (s *Standby) readAgain(ctx context.Context, nodes quorum.Set, keys []key) {
 	k, reader := s.call.Lock, s.call.Reader
 	ctx, cancel := context.WithTimeout(ctx, reader.Limits.QuorumTimeout) // a pool may ignore its timeouts
 	defer cancel()
+	told := slices.Clone(keys)
 	for _, i := range nodes.Nodes() {
-		if keys[i].ttl != 0 { // without the right to PTTL, the value is all that a call can learn
-			keys[i] = key{server: keys[i].server}
-		}
+		keys[i] = key{server: keys[i].server}
 	}
 	read := func(ctx context.Context, i int) (protocol.Answer, error) {
 		return reader.Holder(ctx, k.Nodes.All[i], k.Key)
 	}
 	for i, reply := range survey.Each(ctx, nodes, reader.Background.Go, read) {
-		if reply.Err != nil {
-			continue
+		switch {
+		case reply.Err == nil:
+			keys[i].value = reply.Value.Owner
+			keys[i].ttl = reply.Value.TTL
+			keys[i].read = k.Machine.Now()
+		case told[i].ttl == 0 && isForbidden(reply.Err): // without the right to PTTL, the value is all that a call can learn
+			keys[i] = told[i]
 		}
-		keys[i].value = reply.Value.Owner
-		keys[i].ttl = reply.Value.TTL
-		keys[i].read = k.Machine.Now()
 	}
+}
+
+// isForbidden reports whether the server refuses all reads like the one that has failed with err.
+func isForbidden(err error) bool {
+	_, permanent := protocol.Remedy(err)
+	return permanent && request.Refused(err)
 }
 
 // where returns the nodes that have a key of the given kind.

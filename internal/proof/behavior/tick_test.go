@@ -9,6 +9,8 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/pool"
 )
 
 // These tests play several ticks of one job, with the settings of the guide.
@@ -172,4 +174,59 @@ func TestNewTickObeysTheRestartGuard(t *testing.T) {
 		w.WantErr(guarded.err, redlatch.ErrNoQuorum)
 		w.WantNoKeys()
 	})
+}
+
+// A tersePool refuses a lock without telling its time to live, like the pools of redsync. For some time, its reads fail.
+type tersePool struct {
+	protocol.Reader
+	node      pool.Pool
+	readError error
+	recovers  time.Time
+}
+
+func (p tersePool) Ask(ctx context.Context, req protocol.Request) (protocol.Answer, error) {
+	a, err := p.node.Ask(ctx, req)
+	if req.Op == protocol.Acquire && a.State == protocol.Other {
+		a.TTL = 0
+	}
+	return a, err
+}
+
+func (p tersePool) Read(ctx context.Context, req protocol.Request) (protocol.Entry, error) {
+	if time.Now().Before(p.recovers) {
+		return protocol.Entry{}, p.readError
+	}
+	return p.Reader.Read(ctx, req)
+}
+
+func TestTickThatCannotReadTheRetainedKey(t *testing.T) {
+	for _, c := range []struct {
+		readError error
+		work      time.Duration // of the run before
+		wantRun   bool
+	}{
+		{pool.ErrClosed, period, true},
+		{&pool.ServerError{Message: "LOADING Redis is loading the dataset in memory"}, period, true},
+		{pool.ErrClosed, 0, false},
+		{&pool.ServerError{Message: "NOPERM User web has no permissions to run the 'pttl' command"}, 0, false},
+	} {
+		t.Run(fmt.Sprint(c.readError, " after ", c.work), func(t *testing.T) {
+			locktest.Run(t, 1, func(w *locktest.World) {
+				schedule{World: w, replicas: []*locktest.Process{w.NewProcess()}}.play(1, c.work)
+				time.Sleep(time.Second)
+
+				outage := time.Second
+				if _, permanent := protocol.Remedy(c.readError); permanent {
+					outage = time.Hour
+				}
+				l := redlatch.New(tersePool{Reader: w.Faulty[0], node: w.Nodes[0], readError: c.readError, recovers: time.Now().Add(outage)})
+				defer l.Close(w.Context())
+				w.WantWithin(2*time.Second, func() {
+					if ran, err := l.Once(w.Context(), locktest.Name, period/2, noWork); ran != c.wantRun || err != nil {
+						w.Errorf("got %v, %v, want %v, nil", ran, err, c.wantRun)
+					}
+				})
+			})
+		})
+	}
 }
