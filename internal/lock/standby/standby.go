@@ -63,6 +63,8 @@ type Standby struct {
 	holders holders
 	blind   bool           // too few nodes have answered the latest poll
 	failure *lease.Failure // why the latest poll has not acquired the lock; nil before the first one
+
+	longestWait time.Duration // of a poll at the Gate
 }
 
 // New returns the Standby for a call that has just begun.
@@ -226,8 +228,8 @@ func (s *Standby) TakesOver() bool { return s.holders.certain }
 // time, which is beyond the duration of Once. Counted from a late takeover, that duration would swallow the next tick.
 func (s *Standby) Retention() (retain, tail time.Duration) {
 	rest := s.restOfDuration()
-	_, roundTrip := s.call.Lock.Nodes.RoundTrips()
-	forStandbys := min(s.afterJob()+backlogFactor*s.call.Gate.backlog(roundTrip), owner.MaxTail)
+	wait := max(s.call.Gate.backlog(), s.longestWait) // the last jobs of a tick leave no backlog behind
+	forStandbys := min(s.afterJob()+backlogFactor*wait, owner.MaxTail)
 	retain = max(rest, forStandbys)
 	return retain, retain - rest
 }

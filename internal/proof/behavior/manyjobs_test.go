@@ -43,6 +43,37 @@ func TestManyJobsAtOneTickRunOnceEach(t *testing.T) {
 	})
 }
 
+// The fast replica has no poll left when it finishes its last jobs, and the slow one reaches them much later.
+func TestSlowReplicaRepeatsNoneOfManyJobs(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		const jobs = 450
+		var runs atomic.Int64
+		var calls sync.WaitGroup
+		for _, roundTrip := range []time.Duration{10 * time.Millisecond, 50 * time.Millisecond} {
+			link := protocoltest.Wrap(w.Nodes[0])
+			link.Delay(roundTrip/2, roundTrip/2)
+			l := redlatch.New(twoConnections{link})
+			defer l.Close(w.Context())
+			for i := range jobs {
+				calls.Go(func() {
+					time.Sleep(time.Duration(i))
+					_, err := l.Once(w.Context(), fmt.Sprint("job:", i), period/2, func(context.Context) error {
+						runs.Add(1)
+						return nil
+					})
+					if err != nil {
+						w.Error(err)
+					}
+				})
+			}
+		}
+		calls.Wait()
+		if runs.Load() != jobs {
+			w.Errorf("got %d runs, want %d", runs.Load(), jobs)
+		}
+	})
+}
+
 type twoConnections struct{ *protocoltest.Faulty }
 
 func (twoConnections) Connections() int { return 2 }
