@@ -330,6 +330,7 @@ func TestLeftoverWhileRedlatchIsStopped(t *testing.T) {
 	h := newHost(t, map[string]string{"script": "echo $PPID >pid; sleep 600 &"})
 	h.start(`$redlatch run --expiry 3 --grace 0 job sh script 2>stderr; echo $? >status`)
 	h.await("the message", func() bool { return h.read("stderr") != "" })
+	h.await("the leftover", func() bool { return h.steps() == 1 }) // a process has its new name before its arguments
 	syscall.Kill(h.number("pid"), syscall.SIGSTOP)
 	h.await("the watchdog", func() bool { return h.steps() == 0 })
 	syscall.Kill(h.number("pid"), syscall.SIGCONT)
