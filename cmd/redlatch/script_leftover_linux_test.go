@@ -293,6 +293,7 @@ func TestRetentionAfterAnOutage(t *testing.T) {
 		h := newHost(t, map[string]string{"script": "sleep 600 &"})
 		h.start(fmt.Sprintf(`$redlatch run --min-hold 1h --grace 0 --expiry %d job sh script 2>stderr; echo $? >status`, seconds+3))
 		h.await("the message", func() bool { return h.read("stderr") != "" })
+		h.await("the leftover", func() bool { return h.steps() == 1 })
 		h.server.SetError("LOADING the server is away")
 		h.await("the end of the leftover", func() bool { return h.steps() == 0 })
 		h.server.SetError("")
