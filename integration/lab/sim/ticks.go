@@ -108,6 +108,10 @@ func (g *generator) newMasters(s *scenario, p schedule) {
 		f.d = g.between(time.Millisecond, time.Second)
 		f.extent = g.between(p.period/100, p.period)
 	}
+	if g.chance(0.5) { // just after a run, most of its retention is left
+		run := s.clients[0].workers[f.at/p.period].cycles[0]
+		f.at = run.thinkTime + run.workTime + g.upTo(p.duration/4)
+	}
 	for f.node = range s.nodes {
 		if f.node <= len(s.nodes)/2 || g.chance(0.5) {
 			f.part = g.part()
