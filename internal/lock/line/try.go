@@ -75,7 +75,7 @@ func (c *call) settle(ctx context.Context, start time.Time, repetitions int, o l
 // acquireOrAbort asks for the lock with a new lease, and releases its keys after a failure. For decides, see [lease.Try].
 func (c *call) acquireOrAbort(ctx context.Context, decides bool) (lease.Outcome, *lease.Failure) {
 	c.newLease()
-	o := c.acquire(ctx, lease.Try{Explain: true, Decides: decides, Replaces: c.replaces})
+	o := c.acquire(ctx, lease.Try{Explain: true, Decides: decides, Replaces: c.replaces.Value})
 	if o.Won {
 		return o, nil
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/lock/line"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/protocol"
@@ -144,14 +145,17 @@ func (found sighting) follows(held string) bool {
 	return found.where(func(k key) bool { return owner.Follows(k.value, held) }) != 0
 }
 
-// replaceable returns a retained value that does not cover a call from the given time, or "". It leaves the key of a node that
-// grants no lock to the standbys that wait for it.
-func (found sighting) replaceable(began time.Time) string {
+// replaceable returns a retained key that does not cover a call from the given time, if there is one. It leaves the key of a node
+// that grants no lock to the standbys that wait for it. See [Standby.hasMissedSuccess] for the blind spot.
+func (found sighting) replaceable(began time.Time, blindSpot time.Duration) line.Finished {
 	earlier := found.where(func(k key) bool { return owner.IsRetained(k.value) && !k.covers(began) })
-	if nodes := (earlier &^ found.failed).Nodes(); len(nodes) > 0 {
-		return found.keys[nodes[0]].value
+	nodes := (earlier &^ found.failed).Nodes()
+	if len(nodes) == 0 {
+		return line.Finished{}
 	}
-	return ""
+	k := found.keys[nodes[0]]
+	sinceCover := owner.Tail(k.value) - k.ttl
+	return line.Finished{Value: k.value, Named: sinceCover < blindSpot}
 }
 
 // retained describes the retained key that lasts longest on the given nodes.

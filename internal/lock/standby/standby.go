@@ -79,7 +79,7 @@ type Result struct {
 
 // Wait polls until the call has the lock, the job has succeeded elsewhere, or the call must end.
 func (s *Standby) Wait(ctx context.Context) Result {
-	earlier := "" // the retained value of an earlier tick
+	var earlier line.Finished
 	for {
 		result, found := s.poll(ctx, earlier)
 		if result.Failure == nil && s.mayMissRetention() {
@@ -103,16 +103,16 @@ func (s *Standby) Wait(ctx context.Context) Result {
 		s.holders.record(found, s.call.Lock.Nodes.Rule)
 
 		tried := earlier
-		earlier = found.replaceable(s.call.Began)
-		isNewTick := earlier != "" && tried == "" && ctx.Err() == nil
+		earlier = found.replaceable(s.call.Began, s.blindSpot())
+		isNewTick := earlier.Value != "" && tried.Value == "" && ctx.Err() == nil
 		if !isNewTick && !s.Pause(ctx) {
 			return failed(s.lastFailure())
 		}
 	}
 }
 
-// poll tries to acquire the lock, and otherwise reads its keys. A key with the value earlier counts as free.
-func (s *Standby) poll(ctx context.Context, earlier string) (line.AcquireResult, sighting) {
+// poll tries to acquire the lock, and otherwise reads its keys. The key of the earlier tick counts as free.
+func (s *Standby) poll(ctx context.Context, earlier line.Finished) (line.AcquireResult, sighting) {
 	leave := s.takeSeat(ctx)
 	defer leave()
 	polled := s.call.Lock.Machine.Now()
@@ -171,7 +171,7 @@ func (s *Standby) release(ctx context.Context, held line.HeldLock, ending lease.
 // showsSuccess reports whether a run has succeeded for this call. The client then remembers the retained key.
 func (s *Standby) showsSuccess(ctx context.Context, found sighting) bool {
 	k := s.call.Lock
-	if found.follows(s.holders.latest.value) {
+	if s.hasMissedSuccess(found) {
 		return true
 	}
 	covering := found.where(func(key key) bool { return key.covers(s.call.Began) })
@@ -181,6 +181,18 @@ func (s *Standby) showsSuccess(ctx context.Context, found sighting) bool {
 	k.Remember(ctx, found.retained(covering))
 	return true
 }
+
+// hasMissedSuccess reports whether a new tick has replaced the success of the latest holder between two polls.
+//
+// A failover can bring back the key of a holder that has finished, so a call that has seen it need not be covered. But a tick
+// names only a run whose cover has ended within the blind spot. A call that is older than that has begun before.
+func (s *Standby) hasMissedSuccess(found sighting) bool {
+	latest := s.holders.latest
+	return found.follows(latest.value) && latest.polled.Sub(s.call.Began) > s.blindSpot()
+}
+
+// blindSpot returns how long a key can be retained before each standby has seen it.
+func (s *Standby) blindSpot() time.Duration { return s.afterJob() / (pollsAfterJob - 1) }
 
 // obstacle returns why the call must not stand by any longer, or nil.
 func (s *Standby) obstacle(found sighting) *lease.Failure {

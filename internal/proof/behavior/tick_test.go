@@ -3,11 +3,13 @@ package behavior_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 	"github.com/redlatch/redlatch/pool"
@@ -226,6 +228,44 @@ func TestTickThatCannotReadTheRetainedKey(t *testing.T) {
 						w.Errorf("got %v, %v, want %v, nil", ran, err, c.wantRun)
 					}
 				})
+			})
+		})
+	}
+}
+
+// A failover brings back the key of a holder that has finished, until that holder repeats its retention. The call that sees this
+// key belongs to the next tick, whose first run fails.
+func TestTickStandsByAfterALostRetention(t *testing.T) {
+	for _, seenFor := range []time.Duration{10 * time.Millisecond, time.Second, 3 * time.Second} {
+		t.Run(fmt.Sprint(seenFor), func(t *testing.T) {
+			locktest.Run(t, 1, func(w *locktest.World) {
+				values := owner.NewSource("web")
+				held := values.Next()
+				tailEnds := time.Now().Add(period / 2)
+				send := func(req protocol.Request) {
+					req.Name = locktest.Name
+					req.Value = held
+					_, err := w.Nodes[0].Ask(w.Context(), req)
+					w.Must(err)
+				}
+				send(protocol.Request{Op: protocol.Acquire, Expiry: period / 2})
+				time.Sleep(10 * time.Millisecond)
+
+				var standby sync.WaitGroup
+				defer standby.Wait()
+				standby.Go(func() {
+					if ran, err := w.NewProcess().Once(w.Context(), locktest.Name, period/2, noWork); !ran || err != nil {
+						w.Errorf("got %v, %v, want a run", ran, err)
+					}
+				})
+				time.Sleep(seenFor)
+
+				send(protocol.Request{Op: protocol.Release, RetainAs: values.Retained(held, period/2), RetainUntil: tailEnds})
+				_, err := w.NewProcess().Once(w.Context(), locktest.Name, period/2, func(context.Context) error {
+					time.Sleep(2 * time.Second)
+					return io.ErrUnexpectedEOF
+				})
+				w.WantErr(err, io.ErrUnexpectedEOF)
 			})
 		})
 	}
