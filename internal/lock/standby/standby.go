@@ -171,12 +171,9 @@ func (s *Standby) release(ctx context.Context, held line.HeldLock, ending lease.
 // showsSuccess reports whether a run has succeeded for this call. The client then remembers the retained key.
 func (s *Standby) showsSuccess(ctx context.Context, found sighting) bool {
 	k := s.call.Lock
-	if s.hasMissedSuccess(found) {
-		return true
-	}
 	covering := found.where(func(key key) bool { return key.covers(s.call.Began) })
 	if !found.leavesNoQuorum(covering, k.Nodes.Rule) { // beside a working quorum, the key can be the rest of a failed retention
-		return false
+		return s.hasMissedSuccess(found)
 	}
 	k.Remember(ctx, found.retained(covering))
 	return true

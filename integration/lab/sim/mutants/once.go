@@ -71,7 +71,7 @@ var onceMutants = []mutant{
 	},
 	{
 		"next tick overlooked", "a standby stands by for the run of the next tick too",
-		[]edit{{standbyFile, "if s.hasMissedSuccess(found) {", "if false {"}}, 1000,
+		[]edit{{standbyFile, "return s.hasMissedSuccess(found)", "return false"}}, 1000,
 	},
 	{
 		"replacement is a vote", "a new tick holds the lock without an acquire, its pause, its guard and its token",
