@@ -2,6 +2,7 @@ package owner
 
 import (
 	"fmt"
+	"math/bits"
 	"strconv"
 	"strings"
 	"time"
@@ -11,8 +12,11 @@ import (
 // older releases know.
 
 const (
-	// A run is known by the characters before its sign. Six of them leave 76 random bits for the value that repeats them.
+	// A run is known by the characters before its sign.
 	runStart = signStart - 6
+
+	// So many of those characters, and one more, leave 76 random bits for the value that repeats them.
+	nameLength = 5
 
 	tailMark   = "+tail"
 	tailDigits = 5
@@ -51,12 +55,27 @@ func IsRetentionOf(value, held string) bool {
 	return IsRetained(value) && !IsRetained(held) && IsSigned(held) && run(value) == run(held)
 }
 
-// Following returns a new value with a mark, which tells that it replaces the retained value finished.
-func Following(value, finished string) string { return marked(value, run(finished)) }
+// Following returns a new value with a mark, which tells that it replaces the retained value finished, and how much of that
+// value's tail has passed. One letter states that time, rounded up to a power of two in milliseconds.
+func Following(value, finished string, passed time.Duration) string {
+	exponent := bits.Len64(uint64(max(passed, 0).Milliseconds()))
+	return marked(value, runName(finished)+string(rune('A'+exponent)))
+}
 
 // Follows reports whether value has replaced the retained value of held. The job of held has then succeeded.
 func Follows(value, held string) bool {
-	return IsSigned(value) && IsSigned(held) && strings.HasPrefix(behindSign(value), run(held))
+	return IsSigned(value) && IsSigned(held) && strings.HasPrefix(behindSign(value), runName(held))
+}
+
+// PassedAtMost returns the time that [Following] has written into a value.
+func PassedAtMost(value string) time.Duration {
+	return time.Millisecond << (behindSign(value)[nameLength] - 'A')
+}
+
+// runName returns the part of a run that the mark of [Following] has room for, or "" for a foreign value.
+func runName(value string) string {
+	whole := run(value)
+	return whole[:min(len(whole), nameLength)]
 }
 
 // Abandoned returns a value that keeps all replicas from running a job.

@@ -12,7 +12,7 @@ func TestValuesOfAJob(t *testing.T) {
 		first, other := s.Next(), s.Next()
 		for _, tail := range []time.Duration{0, time.Millisecond, 10 * time.Second} {
 			finished := s.Retained(first, tail+time.Microsecond)
-			next := Following(s.Next(), finished)
+			next := Following(s.Next(), finished, tail)
 			for value, retained := range map[string]bool{finished: true, next: false, s.Retained(next, tail): true} {
 				if got, isRetained := Text(value); got != text || isRetained != retained || !IsSigned(value) {
 					t.Errorf("%q: got the text %q and retained = %t, want %q and %t, with a sign", value, got, isRetained, text, retained)
@@ -23,6 +23,9 @@ func TestValuesOfAJob(t *testing.T) {
 			}
 			if !IsRetentionOf(finished, first) || IsRetentionOf(finished, other) || IsRetentionOf(finished, next) || IsRetentionOf(finished, finished) {
 				t.Errorf("%q must be the retention of %q alone", finished, first)
+			}
+			if got := PassedAtMost(next); got <= tail || got > 2*tail+time.Millisecond {
+				t.Errorf("%q: got at most %v, want more than %v, and up to twice that", next, got, tail)
 			}
 			if !Follows(next, first) || Follows(next, other) || Follows(other, first) || Follows(next, "") {
 				t.Errorf("only %q must follow %q", next, first)

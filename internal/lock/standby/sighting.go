@@ -140,22 +140,23 @@ func (found sighting) outlasts(expiry time.Duration, rule quorum.Rule) bool {
 	return survey.Blocks(rule, long)
 }
 
-// follows reports whether a later tick has replaced the success of the holder with the given value.
-func (found sighting) follows(held string) bool {
-	return found.where(func(k key) bool { return owner.Follows(k.value, held) }) != 0
+// follows reports whether a later tick has replaced a success of h that covered a call from the given time. To have seen h does
+// not suffice, because a failover can bring back the key of a holder that has finished.
+func (found sighting) follows(h holder, began time.Time) bool {
+	seenAfter := h.polled.Sub(began)
+	return found.where(func(k key) bool { return owner.Follows(k.value, h.value) && seenAfter > owner.PassedAtMost(k.value) }) != 0
 }
 
 // replaceable returns a retained key that does not cover a call from the given time, if there is one. It leaves the key of a node
-// that grants no lock to the standbys that wait for it. See [Standby.hasMissedSuccess] for the blind spot.
-func (found sighting) replaceable(began time.Time, blindSpot time.Duration) line.Finished {
+// that grants no lock to the standbys that wait for it.
+func (found sighting) replaceable(began time.Time) line.Finished {
 	earlier := found.where(func(k key) bool { return owner.IsRetained(k.value) && !k.covers(began) })
 	nodes := (earlier &^ found.failed).Nodes()
 	if len(nodes) == 0 {
 		return line.Finished{}
 	}
 	k := found.keys[nodes[0]]
-	sinceCover := owner.Tail(k.value) - k.ttl
-	return line.Finished{Value: k.value, Named: sinceCover < blindSpot}
+	return line.Finished{Value: k.value, Passed: owner.Tail(k.value) - k.ttl}
 }
 
 // retained describes the retained key that lasts longest on the given nodes.

@@ -103,7 +103,7 @@ func (s *Standby) Wait(ctx context.Context) Result {
 		s.holders.record(found, s.call.Lock.Nodes.Rule)
 
 		tried := earlier
-		earlier = found.replaceable(s.call.Began, s.blindSpot())
+		earlier = found.replaceable(s.call.Began)
 		isNewTick := earlier.Value != "" && tried.Value == "" && ctx.Err() == nil
 		if !isNewTick && !s.Pause(ctx) {
 			return failed(s.lastFailure())
@@ -173,23 +173,11 @@ func (s *Standby) showsSuccess(ctx context.Context, found sighting) bool {
 	k := s.call.Lock
 	covering := found.where(func(key key) bool { return key.covers(s.call.Began) })
 	if !found.leavesNoQuorum(covering, k.Nodes.Rule) { // beside a working quorum, the key can be the rest of a failed retention
-		return s.hasMissedSuccess(found)
+		return found.follows(s.holders.latest, s.call.Began)
 	}
 	k.Remember(ctx, found.retained(covering))
 	return true
 }
-
-// hasMissedSuccess reports whether a new tick has replaced the success of the latest holder between two polls.
-//
-// A failover can bring back the key of a holder that has finished, so a call that has seen it need not be covered. But a tick
-// names only a run whose cover has ended within the blind spot. A call that is older than that has begun before.
-func (s *Standby) hasMissedSuccess(found sighting) bool {
-	latest := s.holders.latest
-	return found.follows(latest.value) && latest.polled.Sub(s.call.Began) > s.blindSpot()
-}
-
-// blindSpot returns how long a key can be retained before each standby has seen it.
-func (s *Standby) blindSpot() time.Duration { return s.afterJob() / (pollsAfterJob - 1) }
 
 // obstacle returns why the call must not stand by any longer, or nil.
 func (s *Standby) obstacle(found sighting) *lease.Failure {

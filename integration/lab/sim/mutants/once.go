@@ -63,7 +63,7 @@ var onceMutants = []mutant{
 	},
 	{
 		"tail outwaited", "a new tick waits until the key of the previous one expires",
-		[]edit{{standbyFile, "earlier = found.replaceable(s.call.Began, s.blindSpot())", "earlier = line.Finished{}"}}, 300,
+		[]edit{{standbyFile, "earlier = found.replaceable(s.call.Began)", "earlier = line.Finished{}"}}, 300,
 	},
 	{
 		"tail covers no standby", "a standby replaces the key of the run that it has waited for",
@@ -71,7 +71,7 @@ var onceMutants = []mutant{
 	},
 	{
 		"next tick overlooked", "a standby stands by for the run of the next tick too",
-		[]edit{{standbyFile, "return s.hasMissedSuccess(found)", "return false"}}, 1000,
+		[]edit{{standbyFile, "return found.follows(s.holders.latest, s.call.Began)", "return false"}}, 1000,
 	},
 	{
 		"replacement is a vote", "a new tick holds the lock without an acquire, its pause, its guard and its token",
