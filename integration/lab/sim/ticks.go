@@ -57,7 +57,7 @@ func (g *generator) addTicks(s *scenario) {
 	s.latencies = nil
 	g.network(s)
 	s.faults = nil
-	pick(g, g.noFault, g.noFault, g.killedReplica, g.newMasters, g.newMastersAfterExit, g.anyFaults)(s, p)
+	pick(g, g.noFault, g.newMastersAfterRun, g.killedReplica, g.newMasters, g.newMastersAfterExit, g.anyFaults)(s, p)
 	s.parts = g.parts
 }
 
@@ -108,15 +108,21 @@ func (g *generator) newMasters(s *scenario, p schedule) {
 		f.d = g.between(time.Millisecond, time.Second)
 		f.extent = g.between(p.period/100, p.period)
 	}
-	if g.chance(0.5) { // just after a run, most of its retention is left
-		run := s.clients[0].workers[f.at/p.period].cycles[0]
-		f.at = run.thinkTime + run.workTime + g.upTo(p.duration/4)
-	}
 	for f.node = range s.nodes {
 		if f.node <= len(s.nodes)/2 || g.chance(0.5) {
 			f.part = g.part()
 			s.faults = append(s.faults, f)
 		}
+	}
+}
+
+// newMastersAfterRun is like newMasters, but most of the retention of a run is left.
+func (g *generator) newMastersAfterRun(s *scenario, p schedule) {
+	g.newMasters(s, p)
+	run := pick(g, s.clients[0].workers...).cycles[0]
+	at := run.thinkTime + run.workTime + g.upTo(p.duration/4)
+	for i := range s.faults {
+		s.faults[i].at = at
 	}
 }
 
