@@ -140,11 +140,11 @@ func (found sighting) outlasts(expiry time.Duration, rule quorum.Rule) bool {
 	return survey.Blocks(rule, long)
 }
 
-// follows reports whether a later tick has replaced a success of h that covered a call from the given time. To have seen h does
-// not suffice, because a failover can bring back the key of a holder that has finished.
-func (found sighting) follows(h holder, began time.Time) bool {
+// following returns the nodes on which a later tick has replaced a success of h that covered a call from the given time. To have
+// seen h does not suffice, because a failover can bring back the key of a holder that has finished.
+func (found sighting) following(h holder, began time.Time) quorum.Set {
 	seenAfter := h.polled.Sub(began)
-	return found.where(func(k key) bool { return owner.Follows(k.value, h.value) && seenAfter > owner.PassedAtMost(k.value) }) != 0
+	return found.where(func(k key) bool { return owner.Follows(k.value, h.value) && seenAfter > owner.PassedAtMost(k.value) })
 }
 
 // replaceable returns a retained key that does not cover a call from the given time, if there is one. It leaves the key of a node

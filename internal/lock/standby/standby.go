@@ -7,7 +7,7 @@
 //	has a holder                                   polls again
 //	is retained, and covers the call               is done
 //	is retained only for the standbys of its run   is a new tick: it replaces the key, and runs the job
-//	has replaced the success of a holder it saw    is done
+//	has replaced a success that covers the call    is done
 //	lasts longer than the call's expiry            fails, because it may mark another program's finished job
 //
 // Invariant: a success covers the calls that began before the end of its duration, or of its job, and no others.
@@ -172,11 +172,12 @@ func (s *Standby) release(ctx context.Context, held line.HeldLock, ending lease.
 func (s *Standby) showsSuccess(ctx context.Context, found sighting) bool {
 	k := s.call.Lock
 	covering := found.where(func(key key) bool { return key.covers(s.call.Began) })
-	if !found.leavesNoQuorum(covering, k.Nodes.Rule) { // beside a working quorum, the key can be the rest of a failed retention
-		return found.follows(s.holders.latest, s.call.Began)
+	if found.leavesNoQuorum(covering, k.Nodes.Rule) { // beside a working quorum, the key can be the rest of a failed retention
+		k.Remember(ctx, found.retained(covering))
+		return true
 	}
-	k.Remember(ctx, found.retained(covering))
-	return true
+	following := found.following(s.holders.latest, s.call.Began)
+	return survey.Blocks(k.Nodes.Rule, following) // on a minority, the key can be older than a failover of the others
 }
 
 // obstacle returns why the call must not stand by any longer, or nil.

@@ -71,7 +71,15 @@ var onceMutants = []mutant{
 	},
 	{
 		"next tick overlooked", "a standby stands by for the run of the next tick too",
-		[]edit{{standbyFile, "return found.follows(s.holders.latest, s.call.Began)", "return false"}}, 1000,
+		[]edit{{standbyFile, "return survey.Blocks(k.Nodes.Rule, following)", "return following != 0 && false"}}, 1000,
+	},
+	{
+		"returned key trusted", "a new tick takes the run before it for its own, after a failover has brought back the holder's key",
+		[]edit{{sightingFile, "seenAfter > owner.PassedAtMost(k.value)", "seenAfter >= 0"}}, 5000,
+	},
+	{
+		"outdated key trusted", "a new tick takes the run before it for its own, if only a minority has kept the key of the next one",
+		[]edit{{standbyFile, "return survey.Blocks(k.Nodes.Rule, following)", "return following != 0"}}, 5000,
 	},
 	{
 		"replacement is a vote", "a new tick holds the lock without an acquire, its pause, its guard and its token",
