@@ -15,7 +15,7 @@ const (
 	// A run is known by the characters before its sign.
 	runStart = signStart - 6
 
-	// So many of those characters, and one more, leave 76 random bits for the value that repeats them.
+	// The mark of a new tick repeats so many of those characters. With its letter, it leaves 76 random bits in the value.
 	nameLength = 5
 
 	tailMark   = "+tail"

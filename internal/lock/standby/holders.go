@@ -21,14 +21,15 @@ type holders struct {
 	firstSeen map[string]time.Time // when each value was first found
 	certain   bool                 // two polls have found the same holder
 
-	latest holder // the zero value if no client has had a quorum
+	latest holder // the zero value if no value has prevailed
 	deaths int    // of the holders before latest
 }
 
-// A holder is a value that a quorum of the nodes has had.
+// A holder is a value that has prevailed on the nodes.
 type holder struct {
 	value   string
-	polled  time.Time     // the start of the latest poll that has found the value
+	seen    time.Time     // the start of the latest poll that has found the value
+	polled  time.Time     // the same for a poll that has found it on a quorum
 	ttl     time.Duration // at that poll
 	longest time.Duration // of all polls, because the holder's expiry is unknown
 }
@@ -44,8 +45,11 @@ func (h *holders) record(found sighting, rule quorum.Rule) {
 	for value, nodes := range values {
 		won := rule.Judge(quorum.Votes{Yes: nodes}) == quorum.Won
 		h.recordValue(value, found.polled, won || len(values) == 1)
-		if won {
-			h.recordWinner(value, found, found.lasts(nodes, rule))
+		if found.prevails(nodes, rule) {
+			h.recordHolder(value, found)
+		}
+		if won { // a value with a quorum prevails
+			h.latest.measure(found.polled, found.lasts(nodes, rule))
 		}
 	}
 }
@@ -65,14 +69,19 @@ func (h *holders) recordValue(value string, now time.Time, undisputed bool) {
 	}
 }
 
-// recordWinner updates h.latest for a value that a quorum has for the time ttl.
-func (h *holders) recordWinner(value string, found sighting, ttl time.Duration) {
+// recordHolder updates h.latest for a value that prevails.
+func (h *holders) recordHolder(value string, found sighting) {
 	if value != h.latest.value {
 		h.change(holder{value: value}, found.ended)
 	}
-	h.latest.polled = found.polled
-	h.latest.ttl = ttl
-	h.latest.longest = max(h.latest.longest, ttl)
+	h.latest.seen = found.polled
+}
+
+// measure records that a quorum has had the key of h for the time ttl.
+func (h *holder) measure(polled time.Time, ttl time.Duration) {
+	h.polled = polled
+	h.ttl = ttl
+	h.longest = max(h.longest, ttl)
 }
 
 // change records that the turn of the latest holder was over at the given time.
@@ -85,13 +94,13 @@ func (h *holders) change(next holder, now time.Time) {
 
 // hasRunOut reports whether the key of h has expired, if it is gone at the given time. A replica that stops in order releases its
 // key earlier.
-func (h holder) hasRunOut(now time.Time) bool {
+func (h *holder) hasRunOut(now time.Time) bool {
 	fades := h.ttl > 0 && h.ttl < h.longest/fadeShare
 	return fades && now.Sub(h.polled)+minPause >= h.ttl // the clock of the server can be a little faster
 }
 
 // nextLook returns the longest pause after which a poll still finds the key of h, unless h releases it.
-func (h holder) nextLook(now time.Time) time.Duration {
+func (h *holder) nextLook(now time.Time) time.Duration {
 	left := h.ttl - now.Sub(h.polled)
 	if left <= 0 {
 		return math.MaxInt64

@@ -3,6 +3,7 @@ package standby
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/dropin"
@@ -11,6 +12,7 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/protocol"
+	"github.com/redlatch/redlatch/internal/reworded"
 	"github.com/redlatch/redlatch/internal/survey"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -89,14 +91,17 @@ func (s *Standby) readAgain(ctx context.Context, nodes quorum.Set, keys []key) {
 			keys[i].value = reply.Value.Owner
 			keys[i].ttl = reply.Value.TTL
 			keys[i].read = k.Machine.Now()
-		case told[i].ttl == 0 && isForbidden(reply.Err): // without the right to PTTL, the value is all that a call can learn
+		case told[i].ttl == 0 && isForbidden(reply.Err, k.Key): // without the right to PTTL, the value is all that a call can learn
 			keys[i] = told[i]
 		}
 	}
 }
 
-// isForbidden reports whether the server refuses all reads like the one that has failed with err.
-func isForbidden(err error) bool {
+// isForbidden reports whether the server refuses all reads of the key like the one that has failed with err.
+func isForbidden(err error, key string) bool {
+	if quoted := reworded.Refusal(err, key); strings.Contains(quoted, "'pttl'") { // a circuit breaker quotes other commands too
+		err = &protocol.ServerError{Message: quoted}
+	}
 	_, permanent := protocol.Remedy(err)
 	return permanent && request.Refused(err)
 }
@@ -114,6 +119,13 @@ func (found sighting) where(is func(key) bool) (nodes quorum.Set) {
 // leavesNoQuorum reports whether there are such nodes, and the other working nodes are no quorum.
 func (found sighting) leavesNoQuorum(nodes quorum.Set, rule quorum.Rule) bool {
 	return nodes != 0 && survey.Blocks(rule, nodes|found.failed)
+}
+
+// prevails reports whether the keys on the given nodes keep the lock taken, and the other keys cannot. They need not be a quorum,
+// because their holder may not know the new nodes of a change yet.
+func (found sighting) prevails(nodes quorum.Set, rule quorum.Rule) bool {
+	occupied := found.failed | found.where(func(key) bool { return true })
+	return survey.Blocks(rule, nodes) && !survey.Blocks(rule, occupied&^nodes)
 }
 
 // lasts returns how much longer a quorum of the given nodes has its keys, or 0 if that is unknown. A minority may have missed
@@ -143,7 +155,7 @@ func (found sighting) outlasts(expiry time.Duration, rule quorum.Rule) bool {
 // following returns the nodes on which a later tick has replaced a success of h that covered a call from the given time. To have
 // seen h does not suffice, because a failover can bring back the key of a holder that has finished.
 func (found sighting) following(h holder, began time.Time) quorum.Set {
-	seenAfter := h.polled.Sub(began)
+	seenAfter := h.seen.Sub(began)
 	return found.where(func(k key) bool { return owner.Follows(k.value, h.value) && seenAfter > owner.PassedAtMost(k.value) })
 }
 

@@ -2,6 +2,7 @@ package behavior_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -94,6 +95,34 @@ func TestJobThatEndsJustBeforeTheNextTick(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The keys of the holder are no quorum for a standby that already knows the new servers.
+func TestStandbyOfAHolderWithTheOldServers(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		all := []pool.Pool{w.Nodes[0], w.Nodes[1], w.Nodes[2]}
+		holder, standby := redlatch.New(all[0]), redlatch.NewJoint(all[:1], all)
+		defer holder.Close(w.Context())
+		defer standby.Close(w.Context())
+		job := func(context.Context) error {
+			time.Sleep(period)
+			return nil
+		}
+
+		var ticks sync.WaitGroup
+		defer ticks.Wait()
+		ticks.Go(func() {
+			for range 2 {
+				_, err := holder.Once(w.Context(), locktest.Name, period/2, job)
+				w.Must(err)
+				time.Sleep(2 * time.Millisecond)
+			}
+		})
+		time.Sleep(time.Second)
+		if ran, err := standby.Once(w.Context(), locktest.Name, period/2, job, redlatch.WithMaxWait(period+2*time.Second)); ran || err != nil {
+			w.Errorf("got %v, %v, want the success of the first tick", ran, err)
+		}
+	})
 }
 
 func TestTickDuringAJobRunsNone(t *testing.T) {
@@ -202,26 +231,26 @@ func (p tersePool) Read(ctx context.Context, req protocol.Request) (protocol.Ent
 }
 
 func TestTickThatCannotReadTheRetainedKey(t *testing.T) {
+	const noPTTL = "NOPERM User web has no permissions to run the 'pttl' command"
 	for _, c := range []struct {
 		readError error
 		work      time.Duration // of the run before
+		outage    time.Duration
 		wantRun   bool
 	}{
-		{pool.ErrClosed, period, true},
-		{&pool.ServerError{Message: "LOADING Redis is loading the dataset in memory"}, period, true},
-		{pool.ErrClosed, 0, false},
-		{&pool.ServerError{Message: "NOPERM User web has no permissions to run the 'pttl' command"}, 0, false},
+		{pool.ErrClosed, period, time.Second, true},
+		{&pool.ServerError{Message: "LOADING Redis is loading the dataset in memory"}, period, time.Second, true},
+		{errors.New("circuit open: NOPERM User web has no permissions to run the 'keys' command"), period, time.Second, true},
+		{pool.ErrClosed, 0, time.Second, false},
+		{&pool.ServerError{Message: noPTTL}, 0, time.Hour, false},
+		{errors.New("hook: " + noPTTL), 0, time.Hour, false},
 	} {
 		t.Run(fmt.Sprint(c.readError, " after ", c.work), func(t *testing.T) {
 			locktest.Run(t, 1, func(w *locktest.World) {
 				schedule{World: w, replicas: []*locktest.Process{w.NewProcess()}}.play(1, c.work)
 				time.Sleep(time.Second)
 
-				outage := time.Second
-				if _, permanent := protocol.Remedy(c.readError); permanent {
-					outage = time.Hour
-				}
-				l := redlatch.New(tersePool{Reader: w.Faulty[0], node: w.Nodes[0], readError: c.readError, recovers: time.Now().Add(outage)})
+				l := redlatch.New(tersePool{Reader: w.Faulty[0], node: w.Nodes[0], readError: c.readError, recovers: time.Now().Add(c.outage)})
 				defer l.Close(w.Context())
 				w.WantWithin(2*time.Second, func() {
 					if ran, err := l.Once(w.Context(), locktest.Name, period/2, noWork); ran != c.wantRun || err != nil {
