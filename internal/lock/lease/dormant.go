@@ -168,6 +168,13 @@ func (w *dormantWard) begin(inDoubt bool) {
 	}
 }
 
+// needsMaster reports whether w must ask at once who has its retained key, because no acquire has told that. At the first heartbeat,
+// a new master would look like a deletion.
+func (w *dormantWard) needsMaster() bool {
+	l := w.key.lease
+	return w.server == "" && l.Until().Left(l.now()) > node.SlowBeat
+}
+
 // Identity implements [node.DormantWard].
 func (w *dormantWard) Identity() node.Identity {
 	return node.Identity{Name: w.key.request.Name, Value: w.key.request.Value}

@@ -58,7 +58,7 @@ func (l *Lease) rememberRetention(ctx context.Context, r *Release, ends time.Tim
 			w.server = noAnswer
 		}
 		if w.lasts || w.server == noAnswer && t.Verdict != quorum.Won {
-			w.begin(lacks)
+			w.begin(lacks || w.needsMaster())
 		} else {
 			w.Forget()
 		}
@@ -85,7 +85,8 @@ func (l *Lease) AwaitRetention(ctx context.Context) bool {
 type RetainedKey struct {
 	Value   string
 	Ends    time.Time
-	Servers []string // the master of each node; "" if it has not told
+	Nodes   quorum.Set // those that have shown the key
+	Servers []string   // the master of each node; "" if it has not told
 }
 
 // Remember lets the client watch the key, so that the finished job outlasts the process that has run it. It sends nothing.
@@ -95,7 +96,7 @@ func (k *Lock) Remember(ctx context.Context, key RetainedKey) {
 		w := &d.wards[i]
 		w.server = cmp.Or(key.Servers[i], w.server)
 		if w.lasts {
-			w.begin(false)
+			w.begin(key.Nodes.Has(i) && w.needsMaster()) // the retention may be on its way to the others
 		}
 	}
 }

@@ -19,8 +19,8 @@ const (
 	// Beat is the time between two requests to one master, and the age from which a lock is read.
 	Beat = 250 * time.Millisecond
 
-	// slowBeat is like Beat for dormant keys, which last for long without renewals.
-	slowBeat = time.Second
+	// SlowBeat is like Beat for dormant keys, which last for long without renewals.
+	SlowBeat = time.Second
 
 	// On a nearly full master, all dormant keys are read again after sweepPause. Servers count idle times in seconds.
 	sweepPause = 2 * time.Second
@@ -85,14 +85,14 @@ type pulse struct {
 
 type pulseID struct {
 	server string
-	period time.Duration // Beat or slowBeat
+	period time.Duration // Beat or SlowBeat
 }
 
 // Add makes h read the key of e on the master with the given [protocol.Answer.Server], instead of any earlier master.
 func (h *Heartbeat) Add(e *Entry, server string) {
 	id, now := pulseID{server, Beat}, time.Now()
 	if e.Dormant {
-		id.period = slowBeat
+		id.period = SlowBeat
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()

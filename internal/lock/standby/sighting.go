@@ -173,7 +173,7 @@ func (found sighting) replaceable(began time.Time) line.Finished {
 
 // retained describes the retained key that lasts longest on the given nodes.
 func (found sighting) retained(nodes quorum.Set) lease.RetainedKey {
-	r := lease.RetainedKey{Servers: make([]string, len(found.keys))}
+	r := lease.RetainedKey{Nodes: nodes, Servers: make([]string, len(found.keys))}
 	for i, k := range found.keys {
 		r.Servers[i] = k.server
 		if ends := found.polled.Add(k.ttl); nodes.Has(i) && ends.After(r.Ends) {

@@ -62,6 +62,28 @@ func TestFinishedJobOutlastsRestarts(t *testing.T) {
 	}
 }
 
+// With a restart guard, no acquire tells who the master is, and the job ends before the first heartbeat.
+func TestGuardedJobOutlastsARestartJustAfterIt(t *testing.T) {
+	const period = 20 * time.Second
+	guard := redlatch.WithRestartGuard(period)
+	for _, survivor := range []string{"runner", "skipper"} {
+		t.Run(survivor, func(t *testing.T) {
+			locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+				runner := w.NewProcess()
+				finishJob(w, runner, locktest.Name, guard)
+				if survivor == "skipper" {
+					finishJob(w, w.NewProcess(), locktest.Name, guard)
+					w.Shutdown(runner)
+				}
+				time.Sleep(10 * time.Millisecond)
+				w.LoseData(w.Nodes)
+				time.Sleep(2 * period)
+				wantFinished(w, locktest.Name, true)
+			})
+		})
+	}
+}
+
 func TestMinHoldOutlastsARestart(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		w.Must(w.Locker.Do(w.Context(), locktest.Name, noWork, redlatch.WithMinHold(time.Minute)))
