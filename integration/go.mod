@@ -26,7 +26,7 @@ require (
 	github.com/redis/go-redis/v9 v9.24.1
 	github.com/redis/rueidis v1.0.80
 	github.com/redis/rueidis/rueidiscompat v1.0.79
-	github.com/redlatch/redlatch v0.0.0-20270110120345-4ef91923e16a
+	github.com/redlatch/redlatch v0.0.0-20270110125551-4f7eb28df5ff
 	github.com/redlatch/redlatch/otel v0.0.0-20270108144639-c8a37d57724b
 	github.com/rogpeppe/go-internal v1.16.0
 	github.com/rs/zerolog v1.36.0

@@ -3,7 +3,7 @@ module github.com/redlatch/redlatch/otel
 go 1.27.0
 
 require (
-	github.com/redlatch/redlatch v0.0.0-20270110120345-4ef91923e16a
+	github.com/redlatch/redlatch v0.0.0-20270110125551-4f7eb28df5ff
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/metric v1.48.0
 	go.opentelemetry.io/otel/sdk v1.48.0

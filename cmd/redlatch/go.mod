@@ -6,7 +6,7 @@ require (
 	github.com/alicebob/miniredis/v2 v2.41.0
 	github.com/creack/pty v1.1.25
 	github.com/redis/go-redis/v9 v9.24.1
-	github.com/redlatch/redlatch v0.0.0-20270110120345-4ef91923e16a
+	github.com/redlatch/redlatch v0.0.0-20270110125551-4f7eb28df5ff
 	github.com/spf13/cobra v1.10.2
 	github.com/spf13/pflag v1.1.0
 	golang.org/x/sys v0.51.0
