@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/protocol"
 )
@@ -82,6 +83,37 @@ func TestGuardedJobOutlastsARestartJustAfterIt(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Beside a dead server, a replica skips the job before the retention has reached the second server.
+func TestSkipperRemembersARetentionThatIsOnItsWay(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		const guardPeriod = 20 * time.Second
+		values := owner.NewSource("web")
+		held := values.Next()
+		acquire := protocol.Request{Op: protocol.Acquire, Expiry: locktest.Expiry}
+		retain := protocol.Request{Op: protocol.Release, RetainAs: values.Retained(held, 0), RetainUntil: time.Now().Add(halfPeriod)}
+		send := func(node int, req protocol.Request) {
+			req.Name = locktest.Name
+			req.Value = held
+			_, err := w.Nodes[node].Ask(w.Context(), req)
+			w.Must(err)
+		}
+		send(0, acquire)
+		send(1, acquire)
+		send(0, retain)
+
+		skipper := w.NewProcess()
+		skipper.Links[2].Refuse(locktest.ErrDown)
+		finishJob(w, skipper, locktest.Name, redlatch.WithRestartGuard(guardPeriod))
+		time.Sleep(10 * time.Millisecond)
+		send(1, retain)
+
+		time.Sleep(2 * restored)
+		w.LoseData(w.Nodes)
+		time.Sleep(2 * guardPeriod)
+		wantFinished(w, locktest.Name, true)
+	})
 }
 
 func TestMinHoldOutlastsARestart(t *testing.T) {
